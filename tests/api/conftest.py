@@ -37,9 +37,6 @@ from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 from tests.api.fake_replica import FakeReplica
 from tests.api.lazy_routes import with_lazy_routes
-from tests.skipped_waits import skipped_waits
-
-__all__ = ["skipped_waits"]
 
 CHEAP = Cost(memory_kib=8, passes=1, lanes=1)
 PASSWORD = "correct horse"

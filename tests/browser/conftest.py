@@ -27,10 +27,10 @@ from playwright.async_api import Browser, ConsoleMessage, Page, async_playwright
 from deskraft.api.app import build_app
 from deskraft.node.config.cluster_file import Config
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
-from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster
+from tests.api.conftest import CHEAP, CONFIG, PASSWORD, SECRET, Node, _Server, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica
 from tests.browser.assertions import WAIT_MS
-from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, Scheme
+from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, Scheme, goto_as
 from tests.browser.profiles import Profiles
 
 # Prefix of Chromium's console message for a request that got an error status or no response.
@@ -231,3 +231,14 @@ async def open_page(browser: Browser, profiles: Profiles) -> AsyncIterator[OpenP
 
         yield opened
     assert not errors, "\n".join(errors)
+
+
+@pytest_asyncio.fixture(loop_scope="session")
+async def page(node: Node, open_page: OpenPage) -> Page:
+    """Return a page logged in as `root`, a newly promoted administrator with a password, on an empty screen."""
+    user_id = await node.register("root")
+    answer = await node.post(f"/api/v1/admin/users/{user_id}/promote", None, await node.admin())
+    assert answer.status == 204
+    opened = await open_page("about:blank")
+    await goto_as(opened, str(node.client.make_url("/#/history")), "root", PASSWORD)
+    return opened

@@ -13,11 +13,10 @@ from pathlib import Path
 import pytest
 
 from tests.api.conftest import Node
-from tests.api.support.admin_spaces import good
-from tests.api.support.front_desk import id_of
-from tests.api.support.passes import GROUPS, Office
-from tests.api.support.week import change_seats
-from tests.api.support.who_is_in import show_to
+from tests.api.support.accounts import id_of, show_to
+from tests.api.support.passes import PassOffice, change_seats
+from tests.api.support.paths import GROUPS
+from tests.api.support.responses import expect_ok
 
 SCRIPT = Path(__file__).with_name("layout.js").read_text(encoding="utf-8").rstrip(";\n")
 WINDOWS = ((360, 740), (390, 780), (1366, 768))
@@ -76,7 +75,7 @@ def view_paths() -> set[str]:
 
 async def furnish(node: Node, language: str) -> dict[str, list[Screen]]:
     """Fill a fresh node with the sample data, and return the screens by login."""
-    office = Office(node)
+    office = PassOffice(node)
     await office.open()
     administrator_id = await id_of(node, await node.user(ADMINISTRATOR))
     assert (await node.post(f"/api/v1/admin/users/{administrator_id}/promote", None, office.admin)).ok
@@ -85,11 +84,11 @@ async def furnish(node: Node, language: str) -> dict[str, list[Screen]]:
     return _screens(office.day(3), office.day(10), booking_id)
 
 
-async def _name_things(office: Office, names: dict[str, str]) -> None:
+async def _name_things(office: PassOffice, names: dict[str, str]) -> None:
     node = office.node
     for number, space_id, token in ((1, "hq", office.alice), (2, "berlin", office.bob)):
         space = {"name": names["space"].format(number), "address": names["address"]}
-        await good(await node.patch(f"/api/v1/admin/spaces/{space_id}", space, office.admin))
+        await expect_ok(await node.patch(f"/api/v1/admin/spaces/{space_id}", space, office.admin))
         assert (
             await node.put("/api/v1/me/display-name", {"display_name": names["person"].format(number)}, token)
         ).ok
@@ -104,7 +103,7 @@ async def _name_things(office: Office, names: dict[str, str]) -> None:
     await office.post("/api/v1/admin/spaces/berlin/seat-changes", {"change": plan})
 
 
-async def _book(office: Office, subject: str) -> str:
+async def _book(office: PassOffice, subject: str) -> str:
     """Book a week in a space with passes, check-in and a deadline. Stop the clock just before a booking, and return its id."""
     await office.set(policy={"passes_required": False})
     customer = await office.node.user(CUSTOMER)

@@ -13,13 +13,14 @@ import pytest
 from playwright.async_api import Page
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, log_in
 from tests.browser.people import PASSWORD, Person
-from tests.browser.support.admin import dialog, send, show
+from tests.browser.support.dialogs import dialog, press_in_dialog
+from tests.browser.support.navigation import open_admin_view
 
 CLUSTER = {"extra": {"outbox": {"webhook_allow": ["127.0.0.1"]}}}
 MOSCOW = timezone(timedelta(hours=3))
@@ -67,12 +68,12 @@ async def test_admin_creates_space_with_seats_and_user_books_one(
     for day in ("Saturday", "Sunday"):
         await form.get_by_label(day).check()
     await form.locator("[name=seats]").fill("L01-L03, Nook, L09-L07")
-    await send(page, "Create")
+    await press_in_dialog(page, "Create")
     # The form stays open and reports the invalid range.
     await expect(form.get_by_role("status")).to_contain_text("L09-L07")
     await assert_accessible(page)
     await form.locator("[name=seats]").fill("L01-L03, Nook")
-    await send(page, "Create")
+    await press_in_dialog(page, "Create")
     await expect(page.get_by_role("heading", name="Loft on the roof")).to_be_visible()
     await expect(page.locator("tr[data-seat]")).to_have_count(4)
     assert await page.locator("tr[data-seat]").evaluate_all("(all) => all.map((each) => each.dataset.seat)") == [
@@ -82,11 +83,11 @@ async def test_admin_creates_space_with_seats_and_user_books_one(
     await dialog(page).locator("[name=seats]").fill("M1-M2")
     await dialog(page).locator("[name=zone]").fill("Attic")
     await dialog(page).get_by_role("checkbox", name="window").check()
-    await send(page, "Add")
+    await press_in_dialog(page, "Add")
     await expect(page.locator("tr[data-seat=M2]")).to_contain_text("Attic")
     await page.get_by_role("button", name="Edit: Nook").click()
     await dialog(page).locator("[name=label]").fill("By the stairs")
-    await send(page, "Save")
+    await press_in_dialog(page, "Save")
     await expect(page.locator("tr[data-seat=Nook]")).to_contain_text("By the stairs")
     ann = await Person.registered(cluster, "ann-loft")
     booking = await ann.book("Nook", in_days(1), space_id="loft-on-the-roof")
@@ -101,24 +102,24 @@ async def test_closing_a_day_asks_to_confirm_again_if_affected_bookings_change(
     ann = await Person.registered(cluster, "ann-closing")
     first = await ann.book("A1", in_days(2), space_id="closing")
     page = await as_admin(open_page, cluster)
-    await show(page, "space?id=closing&tab=days")
+    await open_admin_view(page, "space?id=closing&tab=days")
     await page.get_by_role("button", name="Add special days").click()
     await page.locator("[name=first]").fill(f"{in_days(2):%Y-%m-%d}")
     await page.locator("[name=reason]").fill("A pipe has burst")
-    await send(page, "Add")
+    await press_in_dialog(page, "Add")
     await expect(dialog(page)).to_contain_text("This affects 1 booking (1 person).")
     await expect(dialog(page)).to_contain_text("ann-closing")
     await assert_accessible(page)
     bob = await Person.registered(cluster, "bob-closing")
     second = await bob.book("A2", in_days(2), space_id="closing")
     await dialog(page).get_by_role("radio", name="Cancel them").check()
-    await send(page, "Apply (1 booking)")
+    await press_in_dialog(page, "Apply (1 booking)")
     await expect(dialog(page)).to_contain_text("The list changed while you were looking.")
     await expect(dialog(page).locator(f"[data-booking='{second['id']}']")).to_contain_text("new")
     await expect(dialog(page)).to_contain_text("This affects 2 bookings (2 people).")
     assert (await ann.call("GET", f"/api/v1/bookings/{first['id']}"))["status"] == "confirmed"
     await dialog(page).get_by_role("radio", name="Cancel them").check()
-    await send(page, "Apply (2 bookings)")
+    await press_in_dialog(page, "Apply (2 bookings)")
     await expect(page.get_by_role("table")).to_contain_text("A pipe has burst")
     for who, booking in ((ann, first), (bob, second)):
         assert (await who.call("GET", f"/api/v1/bookings/{booking['id']}"))["status"] == "cancelled"
@@ -130,7 +131,7 @@ async def test_booking_limit_set_in_form_is_enforced(cluster: ProcessCluster, op
     admin = await Person.administrator(cluster)
     await a_space(admin, "ruled", "A1", "A2")
     page = await as_admin(open_page, cluster)
-    await show(page, "space?id=ruled&tab=rules")
+    await open_admin_view(page, "space?id=ruled&tab=rules")
     await page.get_by_text("More limits").click()
     for name, value in (("live_bookings", "1"), ("weekly_minutes", "2"), ("grace", "15")):
         await page.locator(f"[data-rule={name}]").get_by_role("switch").check()
@@ -166,25 +167,25 @@ async def test_admin_blocks_unblocks_resets_password_and_logs_out_user(
     await a_space(await Person.administrator(cluster), "freed", "F1")
     await ann.book("F1", in_days(9), space_id="freed")
     page = await as_admin(open_page, cluster)
-    await show(page, "spaces")
+    await open_admin_view(page, "spaces")
     await expect(page.locator("main .warn")).to_contain_text(["Anyone can sign up", "No backups"])
-    await show(page, "people")
+    await open_admin_view(page, "people")
     await page.get_by_role("searchbox").fill("ann-blo")
     await page.get_by_role("link", name="ann-blocked").click()
     await page.get_by_role("button", name="Block", exact=True).click()
     await expect(dialog(page)).to_contain_text("logged out (2 sessions)")
     await dialog(page).get_by_label("Also cancel their upcoming bookings").check()
     await expect(page.locator("[data-booking]")).to_have_count(1)
-    await send(page, "Block")
+    await press_in_dialog(page, "Block")
     await expect(page.locator("[data-booking]")).to_have_count(0)
     await expect(page.locator("h1")).to_contain_text("blocked")
     await theirs.evaluate("() => { location.hash = '#/mine'; }")
     await expect(theirs.locator("#login")).to_be_visible()
     await page.get_by_role("button", name="Unblock", exact=True).click()
-    await send(page, "Unblock")
+    await press_in_dialog(page, "Unblock")
     await expect(page.get_by_role("button", name="Block", exact=True)).to_be_visible()
     await page.get_by_role("button", name="Reset password").click()
-    await send(page, "Reset password")
+    await press_in_dialog(page, "Reset password")
     shown = await dialog(page).locator(".secret").input_value()
     assert re.fullmatch(r"(\w{4}-){3}\w{4}", shown)
     # The second pass removes `navigator.clipboard`, which is unavailable over plain HTTP.
@@ -198,7 +199,7 @@ async def test_admin_blocks_unblocks_resets_password_and_logs_out_user(
         # The toast must be clickable above the modal dialog.
         await copied.get_by_role("button", name="Close").click()
         await expect(copied).to_have_count(0)
-    await send(page, "I’ve saved it")
+    await press_in_dialog(page, "I’ve saved it")
     await log_in(theirs, ann.login, shown)
     await expect(theirs.locator(".toast", has_text="You logged in with a one-time password.")).to_be_visible()
     await expect(theirs).to_have_url(re.compile(r"#/account\?part=security$"))
@@ -211,7 +212,7 @@ async def test_admin_blocks_unblocks_resets_password_and_logs_out_user(
     await page.reload()
     await page.get_by_role("button", name="Log out everywhere").click()
     await expect(dialog(page)).to_contain_text("logged out (1 session)")
-    await send(page, "Log out everywhere")
+    await press_in_dialog(page, "Log out everywhere")
     await theirs.evaluate("() => { location.hash = '#/history'; }")
     await expect(theirs.locator("#login")).to_be_visible()
     await page.get_by_role("link", name="Audit").last.click()
@@ -225,7 +226,7 @@ async def test_concurrent_admin_edits_show_conflict_and_can_be_merged(
     await a_space(admin, "shared", "A1")
     pages = [await as_admin(open_page, cluster) for _ in range(2)]
     for page in pages:
-        await show(page, "space?id=shared&tab=hours")
+        await open_admin_view(page, "space?id=shared&tab=hours")
     await pages[0].get_by_label("Monday: Opens").fill("9")
     await pages[0].get_by_role("button", name="Save", exact=True).click()
     await expect(pages[0].locator("#toasts")).to_contain_text("Saved.")
@@ -236,7 +237,7 @@ async def test_concurrent_admin_edits_show_conflict_and_can_be_merged(
     await expect(notice).to_contain_text("Monday08:00–22:00 → 09:00–22:00")
     await expect(notice).to_contain_text("admin")
     await assert_accessible(pages[1])
-    await send(pages[1], "Apply my change too")
+    await press_in_dialog(pages[1], "Apply my change too")
     await expect(pages[1].locator("#toasts")).to_contain_text("Saved.")
     hours = (await admin.call("GET", "/api/v1/spaces/shared"))["hours"]
     assert (hours["mon"]["opens"], hours["sun"]["closes"]) == ("09:00", "20:00")
@@ -248,7 +249,7 @@ async def test_heat_map_shows_occupancy_and_exports_csv(cluster: ProcessCluster,
     await admin.book("A1", in_days(1), slots=2, space_id="warm")
     page = await as_admin(open_page, cluster)
     day = f"{in_days(1):%Y-%m-%d}"
-    await show(page, f"reports?space=warm&from={day}&to={day}")
+    await open_admin_view(page, f"reports?space=warm&from={day}&to={day}")
     row = page.locator("tr", has=page.get_by_role("rowheader", name="11:00"))
     await expect(row.get_by_role("cell", name="50%")).to_have_attribute("data-level", "3")
     await expect(page.locator("main")).to_contain_text("7% booked: 2 h of 28 h")
@@ -267,7 +268,7 @@ async def test_bookings_csv_is_validated_imported_and_exported(
     admin = await Person.administrator(cluster)
     await a_space(admin, "files", "A1")
     page = await as_admin(open_page, cluster)
-    await show(page, "tables")
+    await open_admin_view(page, "tables")
     form = page.locator("form", has=page.get_by_role("heading", name="Import"))
 
     async def choose(text: str) -> None:
@@ -301,7 +302,7 @@ async def test_email_template_is_previewed_customised_and_restored(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
     page = await as_admin(open_page, cluster)
-    await show(page, "mails")
+    await open_admin_view(page, "mails")
     row = page.locator("tr[data-kind=moved]")
     await row.get_by_role("button", name="Edit").click()
     form = dialog(page)
@@ -309,11 +310,11 @@ async def test_email_template_is_previewed_customised_and_restored(
     await form.get_by_role("button", name="Preview").click()
     await expect(form.locator("pre")).to_contain_text("You moved your booking. Ring twice at")
     await assert_accessible(page)
-    await send(page, "Save")
+    await press_in_dialog(page, "Save")
     await expect(row).to_contain_text("customised")
     await row.get_by_role("button", name="Edit").click()
     await dialog(page).get_by_role("button", name="Restore default").click()
-    await send(page, "Save")
+    await press_in_dialog(page, "Save")
     await expect(row).not_to_contain_text("customised")
 
 
@@ -323,13 +324,13 @@ async def test_public_holidays_and_csv_days_are_added_as_closures(
     admin = await Person.administrator(cluster)
     await a_space(admin, "feast", "A1")
     page = await as_admin(open_page, cluster)
-    await show(page, "space?id=feast&tab=days")
+    await open_admin_view(page, "space?id=feast&tab=days")
     await page.get_by_role("button", name="Public holidays…").click()
     await dialog(page).locator("[name=country]").select_option("DE")
     await dialog(page).locator("[name=region]").select_option("BY")
-    await send(page, "Show")
+    await press_in_dialog(page, "Show")
     await expect(dialog(page)).to_contain_text("Epiphany")
-    await send(page, "Apply")
+    await press_in_dialog(page, "Apply")
     await expect(page.locator("main")).to_contain_text("Epiphany")
     await page.get_by_role("button", name="Import…").click()
     for day, result in (("02/03/2099", "Line 2"), ("02.03.2099", "2099-03-02")):
@@ -340,8 +341,8 @@ async def test_public_holidays_and_csv_days_are_added_as_closures(
             .set_input_files({"name": "days.csv", "mimeType": "text/csv", "buffer": table})
         )
         await expect(dialog(page)).to_contain_text(result)
-    await send(page, "Import")
-    await send(page, "Apply")
+    await press_in_dialog(page, "Import")
+    await press_in_dialog(page, "Apply")
     await expect(page.locator("main")).to_contain_text("Painting")
 
 
@@ -386,7 +387,7 @@ async def test_admin_views_pass_accessibility_check_on_phone_in_dark_theme_and_r
         "webhooks",
     ]
     for view in views:
-        await show(page, view)
+        await open_admin_view(page, view)
         await assert_accessible(page)
         await assert_no_sideways_scroll(page)
 
@@ -396,17 +397,17 @@ async def test_webhook_is_created_paused_and_removed(
 ) -> None:
     url = f"http://127.0.0.1:{closed_port}/hook"
     page = await as_admin(open_page, cluster)
-    await show(page, "webhooks")
+    await open_admin_view(page, "webhooks")
     await page.get_by_role("button", name="New webhook").click()
     # This host is not in `webhook_allow`.
     await dialog(page).locator("[name=url]").fill(f"http://127.0.0.2:{closed_port}/hook")
     await dialog(page).get_by_role("checkbox", name="bookings").check()
-    await send(page, "Create")
+    await press_in_dialog(page, "Create")
     await expect(dialog(page).get_by_role("alert")).to_contain_text("url")
     await dialog(page).locator("[name=url]").fill(url)
-    await send(page, "Create")
+    await press_in_dialog(page, "Create")
     assert (await dialog(page).locator(".secret").input_value()).startswith("whsec_")
-    await send(page, "I’ve saved it")
+    await press_in_dialog(page, "I’ve saved it")
     await page.get_by_role("button", name=f"Test: {url}").click()
     await expect(page.get_by_role("alert")).to_contain_text("Not delivered")
     await page.get_by_role("button", name="Pause").click()
@@ -415,5 +416,5 @@ async def test_webhook_is_created_paused_and_removed(
     await expect(page.locator("main")).to_contain_text("Everything has been delivered.")
     await page.get_by_role("link", name="Back").click()
     await page.get_by_role("button", name="Remove").click()
-    await send(page, "Remove")
+    await press_in_dialog(page, "Remove")
     await expect(page.locator("main")).to_contain_text("No webhooks yet.")

@@ -6,19 +6,16 @@ from playwright.async_api import Page
 
 from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
 from tests.api.conftest import Node
-from tests.api.support.calendars import book
-from tests.api.support.outbox import newest_place, settled
-from tests.api.support.webhooks import ALLOWING
+from tests.api.support.bookings import book_two_hours
+from tests.api.support.delivery import LOOPBACK_WEBHOOKS_CONFIG, last_event_position, settle_sink
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible, row_action
-from tests.browser.support.admin import dialog, send, show
-from tests.browser.support.admin_maintenance import page
+from tests.browser.support.dialogs import dialog, press_in_dialog
+from tests.browser.support.navigation import open_admin_view
 
-__all__ = ["page"]
-
-NODE_CONFIG = ALLOWING
+NODE_CONFIG = LOOPBACK_WEBHOOKS_CONFIG
 
 
 async def test_admin_resends_and_deletes_undeliverable_notifications(
@@ -29,11 +26,11 @@ async def test_admin_resends_and_deletes_undeliverable_notifications(
     sink_id = (await (await node.post("/api/v1/admin/webhooks", hook, token)).json())["id"]
     places = []
     for seat in ("A1", "A2", "A3"):
-        await book(node, token, seat)
-        places.append(newest_place(node))
+        await book_two_hours(node, token, seat)
+        places.append(last_event_position(node))
     buried = tuple(MoveToDeadLetter(place, 12, "answered 500") for place in places)
-    assert (await settled(node, sink_id, cursor=places[-1], buried=buried)).ok
-    await show(page, "webhooks")
+    assert (await settle_sink(node, sink_id, cursor=places[-1], buried=buried)).ok
+    await open_admin_view(page, "webhooks")
     await page.get_by_role("link", name="Undelivered: 3").click()
     await expect(page.locator(".admin-list > li")).to_have_count(3)
     await expect(page.locator(".admin-list")).to_contain_text("answered 500")
@@ -41,13 +38,13 @@ async def test_admin_resends_and_deletes_undeliverable_notifications(
     await page.get_by_role("checkbox").first.check()
     await page.get_by_role("button", name="Send again").click()
     await expect(dialog(page)).to_contain_text("will be sent again: 1.")
-    await send(page, "Send again")
+    await press_in_dialog(page, "Send again")
     await expect(page.locator(".admin-list > li")).to_have_count(2)
     await page.get_by_role("button", name="Delete").click()
     await expect(dialog(page)).to_contain_text(
         "All undelivered events will be deleted: 2. This can’t be undone."
     )
-    await send(page, "Delete")
+    await press_in_dialog(page, "Delete")
     await expect(page.locator("main")).to_contain_text("Everything has been delivered.")
     assert (
         len(node.replica.state.outbox.held[sink_id]),
@@ -56,7 +53,7 @@ async def test_admin_resends_and_deletes_undeliverable_notifications(
 
 
 async def test_admin_sets_history_retention_period(node: Node, page: Page) -> None:
-    await show(page, "space?id=york&tab=general")
+    await open_admin_view(page, "space?id=york&tab=general")
     await page.get_by_text("Privacy").click()
     await page.get_by_role("switch", name="Anonymise old bookings").check()
     await page.locator("[name=history]").fill("18")
@@ -72,7 +69,7 @@ async def test_seat_outage_uses_time_zone_of_space(node: Node, page: Page) -> No
     alice = await node.user("alice")
     body = {"space_id": "york", "seat_id": "Y1", "starts_at": "2027-07-01T10:00:00-04:00"}
     assert (await node.post("/api/v1/bookings", body, alice)).status == 201
-    await show(page, "space?id=york&tab=seats")
+    await open_admin_view(page, "space?id=york&tab=seats")
     await row_action(page.locator("tr[data-seat=Y1]"), "outages")
     form = dialog(page)
     for name, value in (
@@ -83,9 +80,9 @@ async def test_seat_outage_uses_time_zone_of_space(node: Node, page: Page) -> No
     ):
         await form.locator(f"[name={name}]").fill(value)
     await form.locator("[name=reason]").fill("A new lamp")
-    await send(page, "Take out of service")
+    await press_in_dialog(page, "Take out of service")
     await expect(dialog(page)).to_contain_text("This affects 1 booking (1 person).")
-    await send(page, "Apply (1 booking)")
+    await press_in_dialog(page, "Apply (1 booking)")
     row = page.locator("tr[data-seat=Y1]")
     await expect(row).to_contain_text("1 Jul 2027, 10:00–2 Jul 2027, 00:00")
     details = node.replica.state.spaces.details_of("york", "Y1")
@@ -96,16 +93,16 @@ async def test_seat_outage_uses_time_zone_of_space(node: Node, page: Page) -> No
     await row_action(page.locator("tr[data-seat=Y1]"), "outages")
     await dialog(page).get_by_role("button", name="Remove").click()
     await expect(dialog(page)).to_contain_text("This affects no bookings.")
-    await send(page, "Apply")
+    await press_in_dialog(page, "Apply")
     await expect(row).not_to_contain_text("10:00")
 
 
 async def test_seats_and_spaces_are_retired_and_restored_by_keyboard(node: Node, page: Page) -> None:
     token = await node.admin()
     # A seat without any bookings would be deleted instead of retired.
-    booking = await book(node, token, "A3")
+    booking = await book_two_hours(node, token, "A3")
     assert (await node.post(f"/api/v1/bookings/{booking['id']}/cancel", None, token)).ok
-    await show(page, "space?id=hq&tab=seats")
+    await open_admin_view(page, "space?id=hq&tab=seats")
     await page.get_by_role("button", name="Actions: Desk A3").press("Enter")
     await page.get_by_role("button", name="Retire: Desk A3").press("Enter")
     await expect(dialog(page)).to_contain_text("This affects no bookings.")
@@ -114,7 +111,7 @@ async def test_seats_and_spaces_are_retired_and_restored_by_keyboard(node: Node,
     await page.get_by_text("Retired desks (1)").press("Enter")
     await page.get_by_role("button", name="Restore: Desk A3").press("Enter")
     await expect(page.locator("tr[data-seat=A3]")).to_be_visible()
-    await show(page, "space?id=kolkata&tab=general")
+    await open_admin_view(page, "space?id=kolkata&tab=general")
     await page.get_by_role("button", name="Save").press("Enter")
     await expect(page.locator("#toasts")).to_contain_text("No changes to save.")
     await page.get_by_role("textbox", name="Name").fill("Kolkata by the river")
@@ -134,7 +131,7 @@ async def test_audit_log_is_paginated_and_filtered(node: Node, page: Page) -> No
     token = await node.admin()
     for number in range(60):
         await node.patch("/api/v1/admin/spaces/hq/seats/A1", {"label": f"Desk {number}"}, token)
-    await show(page, "audit")
+    await open_admin_view(page, "audit")
     await expect(page.locator(".admin-audit > li")).to_have_count(50)
     await page.get_by_role("button", name="Show more").click()
     await expect(page.locator(".admin-audit > li")).to_have_count(61)
@@ -147,7 +144,7 @@ async def test_audit_log_is_paginated_and_filtered(node: Node, page: Page) -> No
 async def test_audit_log_shows_and_searches_by_name(node: Node, page: Page) -> None:
     await node.patch("/api/v1/admin/spaces/berlin/seats/D1", {"label": "Window desk"}, await node.admin())
     await page.reload()
-    await show(page, "audit")
+    await open_admin_view(page, "audit")
     for name, sentence in (
         ("window desk", "admin changed the desk Berlin · Window desk"),
         ("root", "admin made root an administrator"),
@@ -160,14 +157,14 @@ async def test_audit_log_shows_and_searches_by_name(node: Node, page: Page) -> N
 async def test_admin_assigns_staff_role(node: Node, page: Page) -> None:
     """The spaces are chosen with checkboxes. The role appears beside the login and in the audit log."""
     user_id = await node.register("annie")
-    await show(page, f"people?id={user_id}")
+    await open_admin_view(page, f"people?id={user_id}")
     await page.get_by_role("button", name="Make staff").click()
     await dialog(page).get_by_label("Berlin").check()
     await dialog(page).get_by_label("Коворкинг").check()
-    await send(page, "Save")
+    await press_in_dialog(page, "Save")
     await expect(page.locator("h1")).to_contain_text("staff: Berlin")
     assert node.replica.state.accounts.statuses[user_id].staff_of == ("berlin", "hq")
-    await show(page, "audit")
+    await open_admin_view(page, "audit")
     await expect(page.locator(".admin-audit")).to_contain_text("root changed the staff role of annie")
 
 
@@ -177,28 +174,28 @@ async def test_admin_gives_group_reserved_zone_and_limits(
     """A visitor outside the group cannot select a seat in the group's zone and sees the reason."""
     annie = await node.register("annie")
     await node.patch("/api/v1/admin/spaces/hq/seats/A1", {"zone": "attic"}, await node.admin())
-    await show(page, "groups")
+    await open_admin_view(page, "groups")
     await page.get_by_role("button", name="New group").click()
     await dialog(page).get_by_label("Name").fill("Founders")
-    await send(page, "Create")
+    await press_in_dialog(page, "Create")
     await expect(page.locator("h1")).to_have_text("Founders")
     await page.get_by_role("button", name="Add a person").click()
     await dialog(page).locator("[name=login]").fill("annie")
-    await send(page, "Add a person")
+    await press_in_dialog(page, "Add a person")
     await expect(page.get_by_role("table")).to_contain_text("annie")
     await assert_accessible(page)
 
-    await show(page, "space?id=hq&tab=rules")
+    await open_admin_view(page, "space?id=hq&tab=rules")
     for section in ("Zones", "Group limits"):
         await page.locator("summary", has_text=section).click()
     await page.get_by_role("button", name="Edit: attic").click()
     await dialog(page).get_by_label("Founders").check()
-    await send(page, "Done")
+    await press_in_dialog(page, "Done")
     await expect(page.locator("[data-zone=attic]")).to_contain_text("Founders")
     await page.get_by_role("button", name="Edit: Founders").click()
     await dialog(page).get_by_role("switch", name="Limit booking length").check()
     await dialog(page).locator("[name=longest_minutes]").fill("2")
-    await send(page, "Done")
+    await press_in_dialog(page, "Done")
     await expect(page.locator("[data-group=founders]")).to_contain_text("At most 2 hours per booking")
     await page.get_by_role("button", name="Save").click()
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
@@ -206,17 +203,17 @@ async def test_admin_gives_group_reserved_zone_and_limits(
     assert node.replica.state.spaces.rules["hq"].group_policies[0].policy.longest_minutes == 120
     await assert_accessible(page)
 
-    await show(page, f"people?id={annie}")
+    await open_admin_view(page, f"people?id={annie}")
     await expect(page.locator(".person-groups")).to_contain_text("Founders")
     await page.get_by_role("button", name="Edit: Berlin").click()
     await dialog(page).get_by_role("switch", name="Weekly limit").check()
     await dialog(page).locator("[name=weekly_minutes]").fill("10")
-    await send(page, "Save")
+    await press_in_dialog(page, "Save")
     await expect(page.locator("li[data-space=berlin]")).to_contain_text("At most 10 hours a week")
     await page.get_by_role("button", name="Suspend booking").click()
     await dialog(page).get_by_label("First day").fill("2026-12-01")
     await dialog(page).get_by_label("Last day").fill("2026-12-14")
-    await send(page, "Suspend booking")
+    await press_in_dialog(page, "Suspend booking")
     await expect(page.locator("main")).to_contain_text("Booking is suspended from")
     own = node.replica.state.accounts.own_limits[annie]
     assert [(each.space_id, each.policy.weekly_minutes) for each in own.policies] == [("berlin", 600)]

@@ -8,16 +8,17 @@ from datetime import datetime
 
 from deskraft.api.core.views.people import FOLDED_LETTERS, search_key
 from tests.api.conftest import PASSWORD
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import BOOKINGS, id_of
-from tests.api.support.rooms import Office
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.responses import expect_ok
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.booking import stage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen, place, set_clock
 from tests.browser.pages import goto_as, row_action
-from tests.browser.support.all_day import office_with_admin_alice
-from tests.browser.support.every_view import go, routes
-from tests.browser.support.room_timeline import cell
+from tests.browser.support.navigation import all_routes, open_view
+from tests.browser.support.offices import office_with_admin_alice
+from tests.browser.support.rooms import room_cell
 
 OVERLOADED = {"type": "urn:deskraft:problem:overloaded", "status": 429}
 # A time of day without AM or PM. Offsets from UTC and ISO timestamps do not count.
@@ -33,7 +34,7 @@ async def test_every_screen_waits_out_429_and_writes_times_and_seats_for_its_rea
     office = await office_with_admin_alice(node)
     for seat in ("Z10", "Z4"):
         await called(node, office.admin, f"{HQ}/seats", {"id": seat, "label": seat})
-    await good(
+    await expect_ok(
         await node.patch(
             HQ, {"day_parts": [{"name": "Late", "starts": "14:00", "ends": "18:00"}]}, office.admin
         )
@@ -58,8 +59,8 @@ async def test_every_screen_waits_out_429_and_writes_times_and_seats_for_its_rea
         f"booking?id={meeting['id']}",
     ]
     faults, ordered, timed = [], [], []
-    for route in [*(route.replace("loft", "hq") for route in routes()), *with_content]:
-        await go(page, route)
+    for route in [*(route.replace("loft", "hq") for route in all_routes()), *with_content]:
+        await open_view(page, route)
         await expect(page.locator("main .skeleton:visible")).to_have_count(0)
         text = await page.evaluate(EVERYTHING_WRITTEN)
         if "Too many requests" in await page.locator("body").inner_text():
@@ -81,7 +82,7 @@ async def test_every_screen_waits_out_429_and_writes_times_and_seats_for_its_rea
 
 
 async def test_screens_with_a_date_follow_the_clock_and_show_no_other_day(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     await called(node, office.admin, f"/api/v1/admin/users/{office.alice_id}/staff", {"staff_of": ["hq"]})
     page = await open_page("about:blank")
     await page.clock.install(time=datetime.fromtimestamp(node.replica.now_ms() / 1000))
@@ -89,7 +90,7 @@ async def test_screens_with_a_date_follow_the_clock_and_show_no_other_day(node, 
     date = page.locator("main input[type=date]").first
     screens = {"desk": ".desk-seats", "rooms": ".rooms-timeline", "book": ".book-stage"}
     for day, (route, content) in enumerate(screens.items(), 22):
-        await go(page, route)
+        await open_view(page, route)
         await expect(date).to_have_value(f"2026-11-{day}")
         node.replica.advance(24 * 3600)
         await page.clock.fast_forward(24 * 3600 * 1000)  # The machine sleeps through the night.
@@ -104,7 +105,7 @@ async def test_screens_with_a_date_follow_the_clock_and_show_no_other_day(node, 
         await held[0].fallback()
         await expect(page.locator(content).first).to_be_visible()
 
-    await go(page, f"book?space=hq&date={SUNDAY}")  # A link to a day that is over leads to today.
+    await open_view(page, f"book?space=hq&date={SUNDAY}")  # A link to a day that is over leads to today.
     await expect(stage(page)).to_have_attribute("data-day", "hq 2026-11-25")
 
 
@@ -160,23 +161,23 @@ async def test_ended_session_asks_for_login_over_form_and_sends_it_only_for_same
         await page.keyboard.press("Enter")
 
     book = page.locator("dialog .admin-send .main")
-    await cell(page, "A1", "10:00").click()
+    await room_cell(page, "A1", "10:00").click()
     await page.locator("dialog [name=subject]").fill("Plan")
     await submit_after_session_ends(book)
     await page.keyboard.press("Escape")  # Declining keeps the form, and its button asks again.
     await expect(page.locator("dialog [role=alert]:visible")).to_contain_text("Log in again")
     await book.click()
     await log_in_as("alice")
-    await expect(cell(page, "A1", "10:00")).to_have_text("Plan")
+    await expect(room_cell(page, "A1", "10:00")).to_have_text("Plan")
 
-    await go(page, "account")  # A form on the screen itself survives too.
+    await open_view(page, "account")  # A form on the screen itself survives too.
     await page.locator("[name=display_name]").fill("Alice Liddell")
     await submit_after_session_ends(page.locator(".card.name form button"))
     await log_in_as("alice")
     await expect(page.locator("#who")).to_have_text("Alice Liddell")
 
-    await go(page, f"rooms?date={MONDAY}")
-    await cell(page, "A1", "12:00").click()
+    await open_view(page, f"rooms?date={MONDAY}")
+    await room_cell(page, "A1", "12:00").click()
     await page.locator("dialog [name=subject]").fill("Secret")
     await submit_after_session_ends(book)
     await log_in_as("bob")
@@ -186,10 +187,10 @@ async def test_ended_session_asks_for_login_over_form_and_sends_it_only_for_same
 
 
 async def test_dialog_takes_place_of_open_one_which_returns_afterwards(node, open_page):
-    await (await Office().open(node)).book("A1", starts_at=f"{MONDAY}T10:00:00+03:00")
+    await (await RoomOffice().open(node)).book("A1", starts_at=f"{MONDAY}T10:00:00+03:00")
     page = await own_screen(node, open_page, f"rooms?date={MONDAY}")
     titles, meeting = page.locator("dialog[open] h2"), page.locator("dialog [data-booking]")
-    await cell(page, "A1", "10:00").click()
+    await room_cell(page, "A1", "10:00").click()
     await row_action(meeting, "move")
     await expect(titles).to_have_text(["Move booking"])
     await page.keyboard.press("Escape")
@@ -239,7 +240,9 @@ async def test_booking_across_midnight_at_its_own_address_moves_as_a_whole(node,
     await expect(page.locator("main h2")).to_contain_text("24 November")
     await row_action(row, "cancel")
     await expect(row).to_contain_text("cancelled")
-    await go(page, f"booking?id={(await booked(node, await node.user('bob'), 'A2', MONDAY, 10))['id']}")
+    await open_view(
+        page, f"booking?id={(await booked(node, await node.user('bob'), 'A2', MONDAY, 10))['id']}"
+    )
     await expect(page.locator("main")).to_contain_text("belongs to another account")
 
 
@@ -257,10 +260,10 @@ async def test_joining_stores_language_and_account_stores_time_format(node, open
         await page.keyboard.press("Enter")
     await expect(stage(page)).to_be_visible()
     token = (await node.tokens("alice"))["access_token"]
-    assert (await good(await node.get("/api/v1/me/notifications", token)))["language"] == "ru"
+    assert (await expect_ok(await node.get("/api/v1/me/notifications", token)))["language"] == "ru"
 
     await booked(node, token, "A1", MONDAY, 14)
-    await go(page, "account")
+    await open_view(page, "account")
     async with page.expect_response(lambda response: response.request.method == "PATCH"):
         await page.get_by_label("Формат времени").select_option("12")
     assert node.replica.state.accounts.choices[await id_of(node, token)].twelve_hours

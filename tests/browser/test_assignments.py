@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
-from tests.browser.support.desk import at_the_desk
+from tests.browser.support.front_desk import open_busy_desk
 
 
 @pytest.mark.parametrize(
@@ -25,7 +25,7 @@ async def test_fixed_desk_is_assigned_then_freed_for_a_day_taken_back_and_unassi
         await assert_no_sideways_scroll(shown)
 
     url = str(node.client.make_url("/").with_host("127.0.0.1"))
-    page = await at_the_desk(node, open_page, "desk?space=hq&as=list", language=language, device=device)
+    page = await open_busy_desk(node, open_page, "desk?space=hq&as=list", language=language, device=device)
     await expect(page.locator("[data-booking]")).to_have_count(3)
     if device == "phone":
         await page.locator("#desk-more").click()

@@ -22,12 +22,13 @@ from scripts.tools.ports import free_ports
 from scripts.tools.servers.proxies import certificates, started
 from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import identity_provider
+from tests.api.support.files import large_png
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, set_clock
 from tests.browser.pages import log_in
-from tests.browser.support.plan import office, scan
-from tests.integration.support.proxy import installed
+from tests.browser.support.offices import create_plan_space
+from tests.integration.support.proxies import installed
 
 PICTURE_WIDTH = "async (src) => { const image = Object.assign(new Image(), { src }); await image.decode(); return image.width; }"
 # Delivers a push message to the service worker and clicks its notification. Returns the icon's URL and the opened URL.
@@ -102,8 +103,8 @@ async def test_page_works_under_path_and_offline(node: Node, open_page: OpenPage
 async def test_floor_picture_and_push_notification_work_under_path(
     node: Node, open_page: OpenPage, tmp_path: Path
 ) -> None:
-    admin = await office(node, ["A"], [{"x": 0, "y": 0}])
-    picture = {"content": base64.b64encode(scan()).decode(), "units": 10}
+    admin = await create_plan_space(node, ["A"], [{"x": 0, "y": 0}])
+    picture = {"content": base64.b64encode(large_png()).decode(), "units": 10}
     assert (await node.put("/api/v1/admin/spaces/plan/picture", picture, admin)).ok
     async with behind_nginx(node, tmp_path, "http", strips=False) as site:
         page = await open_page("about:blank", service_workers="allow", permissions=["notifications"])

@@ -7,8 +7,7 @@ from datetime import UTC, datetime, timedelta
 from deskraft.statemachine.limits import BURST_MS
 from scripts.tools.cluster.cluster import ProcessCluster
 from tests.api.conftest import Node
-from tests.api.support.front_desk import id_of
-from tests.api.support.who_is_in import show_to
+from tests.api.support.accounts import id_of, show_to
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen

@@ -9,7 +9,7 @@ import pytest_asyncio
 from playwright.async_api import Page
 
 from tests.api.conftest import Node
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, close_ticket, repeat_until, set_hours, tile
 from tests.browser.conftest import OpenPage
@@ -21,7 +21,7 @@ from tests.browser.pages import (
     row_action,
     unfold_dates,
 )
-from tests.browser.support.hourly_customer import add_annex
+from tests.browser.support.offices import add_annex
 
 HQ = "/api/v1/admin/spaces/hq"
 WORDS = {

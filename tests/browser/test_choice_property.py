@@ -22,7 +22,7 @@ import pytest
 
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import PASSWORD
-from tests.api.support.admin_spaces import good
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import WAIT_MS, expect
 from tests.browser.booking import bar, close_ticket, stage, start_chip, tile
 from tests.browser.owners import FREEZE_DATE, MONDAY, TUESDAY, called
@@ -217,7 +217,7 @@ class Walk:
         await expect(bar(self.page).locator("h2")).to_have_text(
             f"Booked: Desk {seat} · {clock(start)}–{clock(end)}"
         )
-        bookings = (await good(await self.node.get("/history?status=confirmed", self.token)))["items"]
+        bookings = (await expect_ok(await self.node.get("/history?status=confirmed", self.token)))["items"]
         assert sorted(map(record_of, bookings)) == sorted(
             [*self.kept, (self.space_id, self.date, seat, start, end)]
         )
@@ -306,7 +306,7 @@ class Walk:
         await self.page.get_by_role("button", name="Register").tap()
         await expect(self.page.locator("#account")).to_be_visible()
         answer = await self.node.post("/api/v1/auth/login", {"login": "marina", "password": PASSWORD})
-        self.token = (await good(answer))["access_token"]
+        self.token = (await expect_ok(answer))["access_token"]
 
     async def book(self):
         """Book the offer, move it, and leave its ticket. A visitor may lose the desk while she registers."""
@@ -364,8 +364,8 @@ async def add_spaces(node, admin):
         }
         space = {"id": space_id, "name": space_id.title(), "seats": [{"id": seat} for seat in DESKS], **hours}
         await called(node, admin, "/api/v1/admin/spaces", space)
-        await good(await node.patch(f"/api/v1/admin/spaces/{space_id}", {"policy": policy}, admin))
-    await good(await node.patch("/api/v1/admin/spaces/hq", {"retired": True}, admin))
+        await expect_ok(await node.patch(f"/api/v1/admin/spaces/{space_id}", {"policy": policy}, admin))
+    await expect_ok(await node.patch("/api/v1/admin/spaces/hq", {"retired": True}, admin))
 
 
 @pytest.mark.timeout(300)

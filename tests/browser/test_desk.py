@@ -7,14 +7,15 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.support.approval import require_approval
-from tests.api.support.front_desk import BOOKINGS, a_clerk
+from tests.api.support.accounts import create_clerk
+from tests.api.support.paths import BOOKINGS
+from tests.api.support.spaces import require_approval
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, place, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
-from tests.browser.support.desk import act, at_the_desk, row
+from tests.browser.support.front_desk import act_on_booking, booking_row, open_busy_desk
 
 WORDS: dict[str, Any] = {
     "en": {
@@ -42,17 +43,17 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
 ) -> None:
     """Staff check a user in, book a walk-in guest, change a seat and a time, undo a cancellation, mark a no-show and print the list."""
     words = WORDS[language]
-    page = await at_the_desk(node, open_page, "history", language=language, device=device)
+    page = await open_busy_desk(node, open_page, "history", language=language, device=device)
     await page.locator("#nav").get_by_role("link", name=words["desk"]).click()
     if device == "desktop":
         grid = page.locator(".desk-seats")
         await expect(grid.get_by_role("button", name="alice")).to_be_visible()
         await assert_accessible(page)
         await page.get_by_role("button", name="List", exact=True).click()
-    await expect(row(page, "alice")).to_contain_text(words["late"])
+    await expect(booking_row(page, "alice")).to_contain_text(words["late"])
 
-    await act(page, "alice", "here")
-    await expect(row(page, "alice")).to_have_attribute("data-state", "here")
+    await act_on_booking(page, "alice", "here")
+    await expect(booking_row(page, "alice")).to_have_attribute("data-state", "here")
 
     await page.get_by_role("button", name=words["book"]).click()
     form = page.locator("dialog form")
@@ -60,31 +61,31 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
     await expect(form.locator("[name=seat]")).not_to_contain_text("A1")
     await form.locator("[name=who]").fill("Vera Orlova")
     await form.get_by_role("button", name=words["send"]).click()
-    await expect(row(page, "Vera Orlova")).to_contain_text(words["here"])
+    await expect(booking_row(page, "Vera Orlova")).to_contain_text(words["here"])
 
-    await act(page, "alice", "move")
+    await act_on_booking(page, "alice", "move")
     await page.locator("dialog select").select_option("B1")
     await page.locator("dialog").get_by_role("button", name=words["move"]).click()
-    await expect(row(page, "alice")).to_contain_text("B1")
+    await expect(booking_row(page, "alice")).to_contain_text("B1")
 
-    await act(page, "carol", "move")
+    await act_on_booking(page, "carol", "move")
     await page.locator("dialog .picks label").filter(has_text="16:00").click()
     await page.locator("dialog footer .main").click()
-    await expect(row(page, "carol")).to_contain_text("16:00")
-    await act(page, "carol", "cancel")
+    await expect(booking_row(page, "carol")).to_contain_text("16:00")
+    await act_on_booking(page, "carol", "cancel")
     await page.locator("dialog .admin-send .danger").click()
-    await expect(row(page, "carol")).to_have_count(0)
+    await expect(booking_row(page, "carol")).to_have_count(0)
     await expect(page.locator("dialog")).to_have_count(0)  # Until then, the last Undo is that of the move.
     await page.get_by_role("button", name=words["back"]).last.click()
-    await expect(row(page, "carol")).to_contain_text("16:00")
+    await expect(booking_row(page, "carol")).to_contain_text("16:00")
 
-    await act(page, "bob", "absent")
-    await expect(row(page, "bob")).to_contain_text(words["absent"])
+    await act_on_booking(page, "bob", "absent")
+    await expect(booking_row(page, "bob")).to_contain_text(words["absent"])
 
-    await act(page, "Vera Orlova", "note")
+    await act_on_booking(page, "Vera Orlova", "note")
     await page.locator("dialog [name=note]").fill("pays in cash")
     await page.keyboard.press("Enter")
-    await expect(row(page, "Vera Orlova")).to_contain_text("pays in cash")
+    await expect(booking_row(page, "Vera Orlova")).to_contain_text("pays in cash")
 
     await page.locator("[type=search]").fill("orlova")
     await expect(page.locator("[data-booking]")).to_have_count(1)
@@ -92,7 +93,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
     await assert_accessible(page)
     await assert_no_sideways_scroll(page)
     await page.emulate_media(media="print")
-    await expect(row(page, "Vera Orlova")).to_be_visible()
+    await expect(booking_row(page, "Vera Orlova")).to_be_visible()
     for gone in (".desk-seats", "[data-act]", "[type=search]"):
         await expect(page.locator(gone).first).to_be_hidden()
 
@@ -100,11 +101,11 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
 async def test_front_desk_updates_live_and_closes_when_role_is_revoked(
     node: Node, open_page: OpenPage
 ) -> None:
-    page = await at_the_desk(node, open_page, "desk?as=list")
-    await expect(row(page, "alice")).to_be_visible()
+    page = await open_busy_desk(node, open_page, "desk?as=list")
+    await expect(booking_row(page, "alice")).to_be_visible()
     bob = (await node.tokens("bob"))["access_token"]
     await called(node, bob, BOOKINGS, place("A2", MONDAY, 12))
-    await expect(row(page, "bob")).to_have_count(2)
+    await expect(booking_row(page, "bob")).to_have_count(2)
     clerk = node.replica.state.user_by_login_key("clerk")
     assert clerk is not None
     await called(node, await node.admin(), f"/api/v1/admin/users/{clerk.id}/staff", {"staff_of": []})
@@ -114,7 +115,7 @@ async def test_front_desk_updates_live_and_closes_when_role_is_revoked(
 
 async def test_front_desk_books_with_keyboard_only(node: Node, open_page: OpenPage) -> None:
     """Arrow keys move through the grid. Enter books a free hour for a registered user, and Enter on "Undo" cancels it."""
-    page = await at_the_desk(node, open_page, f"desk?date={TUESDAY}")
+    page = await open_busy_desk(node, open_page, f"desk?date={TUESDAY}")
     cells = page.locator(".desk-seats button")
     await cells.first.focus()
     for key in ("ArrowRight", "ArrowRight", "ArrowDown"):
@@ -141,7 +142,7 @@ async def test_staff_approves_and_declines_booking_requests(
     node: Node, open_page: OpenPage, language: str, device: str
 ) -> None:
     """The user sees that approval is required. Staff see the request whichever day they view, and both pages update live."""
-    clerk = await at_the_desk(node, open_page, "history", language=language, device=device)
+    clerk = await open_busy_desk(node, open_page, "history", language=language, device=device)
     await require_approval(node)
     person = await open_page("about:blank", language=language, device=device)
     await set_clock(person, node)
@@ -177,7 +178,7 @@ async def test_staff_approves_and_declines_booking_requests(
 async def test_form_clears_chosen_desk_if_it_is_not_free_for_new_duration(
     node: Node, open_page: OpenPage
 ) -> None:
-    page = await at_the_desk(node, open_page)
+    page = await open_busy_desk(node, open_page)
     await page.locator("[data-name='A3 13:00']").click()
     form = page.locator("dialog form")
     await form.locator("[name=slots]").select_option("2")  # Carol has A3 from 14:00.
@@ -190,12 +191,14 @@ async def test_form_clears_chosen_desk_if_it_is_not_free_for_new_duration(
 
 async def test_undo_of_no_show_restores_started_booking(node: Node, open_page: OpenPage) -> None:
     await booked(node, await node.user("dave"), "B1", MONDAY, 9, 4)
-    page = await at_the_desk(node, open_page, device="phone")
-    await expect(row(page, "dave")).to_be_in_viewport(ratio=1)
-    await act(page, "dave", "absent")
+    page = await open_busy_desk(node, open_page, device="phone")
+    await expect(booking_row(page, "dave")).to_be_in_viewport(ratio=1)
+    await act_on_booking(page, "dave", "absent")
     await page.get_by_role("button", name="Undo").click()
     await expect(page.locator("#toasts")).to_contain_text("Restored")
-    await expect(row(page, "dave").filter(has_text="09:00–13:00")).to_have_attribute("data-state", "late")
+    await expect(booking_row(page, "dave").filter(has_text="09:00–13:00")).to_have_attribute(
+        "data-state", "late"
+    )
 
 
 async def test_front_desk_on_phone_fits_five_rows_and_switches_days(node: Node, open_page: OpenPage) -> None:
@@ -203,16 +206,16 @@ async def test_front_desk_on_phone_fits_five_rows_and_switches_days(node: Node, 
     dave = await node.user("dave")
     for hour in (9, 10):
         await booked(node, dave, "B1", MONDAY, hour)
-    page = await at_the_desk(node, open_page, device="phone", language="ru")
+    page = await open_busy_desk(node, open_page, device="phone", language="ru")
     rows = page.locator("[data-booking]")
     await expect(rows).to_have_count(5)
     fifth, tabs = await rows.last.bounding_box(), await page.locator("#nav").bounding_box()
     assert fifth and tabs and fifth["y"] + fifth["height"] <= tabs["y"]
-    await expect(row(page, "alice").get_by_role("button")).to_have_text(["Отметить приход", "⋯"])
-    await act(page, "carol", "menu")
+    await expect(booking_row(page, "alice").get_by_role("button")).to_have_text(["Отметить приход", "⋯"])
+    await act_on_booking(page, "carol", "menu")
     await booked(node, (await node.tokens("dave"))["access_token"], "B1", MONDAY, 18)
     await expect(rows).to_have_count(6)
-    await expect(row(page, "carol").locator("[data-act=cancel]")).to_be_in_viewport(ratio=1)
+    await expect(booking_row(page, "carol").locator("[data-act=cancel]")).to_be_in_viewport(ratio=1)
     await assert_accessible(page)
     await page.keyboard.press("Escape")
     await page.get_by_role("button", name="Следующий день").click()
@@ -229,7 +232,7 @@ async def test_front_desk_on_phone_fits_five_rows_and_switches_days(node: Node, 
 async def test_default_hours_for_walk_in_guest_depend_on_time_left_in_current_slot(
     node: Node, open_page: OpenPage, time: str, longest_minutes: int | None, hours: str
 ) -> None:
-    await a_clerk(node)
+    await create_clerk(node)
     if longest_minutes:
         rules = {"policy": {"longest_minutes": longest_minutes}}
         assert (await node.patch("/api/v1/admin/spaces/hq", rules, await node.admin())).ok
@@ -240,12 +243,12 @@ async def test_default_hours_for_walk_in_guest_depend_on_time_left_in_current_sl
     await page.get_by_role("button", name="Book for someone").click()
     await page.locator("dialog [name=who]").fill("Vera Orlova")
     await page.locator("dialog").get_by_role("button", name="Book").click()
-    await expect(row(page, "Vera Orlova")).to_contain_text(hours)
+    await expect(booking_row(page, "Vera Orlova")).to_contain_text(hours)
 
 
 async def test_extend_is_offered_only_where_the_next_slot_is_free(node: Node, open_page: OpenPage) -> None:
     await booked(node, await node.user("dave"), "A2", MONDAY, 11)
-    page = await at_the_desk(node, open_page)
-    await expect(row(page, "alice").locator("[data-act=extend]")).to_have_count(1)
-    await expect(row(page, "bob").locator("[data-act=move]")).to_have_count(1)
-    await expect(row(page, "bob").locator("[data-act=extend]")).to_have_count(0)
+    page = await open_busy_desk(node, open_page)
+    await expect(booking_row(page, "alice").locator("[data-act=extend]")).to_have_count(1)
+    await expect(booking_row(page, "bob").locator("[data-act=move]")).to_have_count(1)
+    await expect(booking_row(page, "bob").locator("[data-act=extend]")).to_have_count(0)

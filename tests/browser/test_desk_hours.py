@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import HQ
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, open_day, repeat_until, set_hours
 from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import accept_dates, assert_accessible, row_action
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page as page
-from tests.browser.support.desk_hours import sell_hours
-from tests.browser.support.desk_plans import desk, submit
-from tests.browser.support.passes import require_passes
-from tests.browser.support.strict_space import expect_move_without_undo
+from tests.browser.support.dialogs import submit_dialog
+from tests.browser.support.front_desk import open_desk
+from tests.browser.support.navigation import expect_move_without_undo, open_admin_view
+from tests.browser.support.offices import require_passes, sell_hours
 
 # A plan of `sell_hours` renews a second later, at midnight in the westernmost space.
 BEFORE_RENEWAL = "2026-12-21T23:59:59-05:00"
@@ -21,7 +20,7 @@ BEFORE_RENEWAL = "2026-12-21T23:59:59-05:00"
 
 async def test_staff_sell_follow_and_stop_a_monthly_plan(node, open_page):
     alice = await sell_hours(node)
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await page.get_by_role("link", name="Passes").click()
 
     async def open_grant(amount):
@@ -32,17 +31,17 @@ async def test_staff_sell_follow_and_stop_a_monthly_plan(node, open_page):
     await open_grant("40")
     await page.get_by_label("Monthly plan").check()
     await assert_accessible(page)
-    await submit(page)
+    await submit_dialog(page)
     row = page.locator("[data-balance=desk_hour]")
     await expect(row).to_contain_text("Plan: 40 h of desk time a month, renews on")
     await booked(node, alice, "A1", MONDAY, 10)
     await expect(row).to_contain_text("39 h of desk time")
     await row_action(row, "stop-plan")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("[data-line=plan-stopped]")).to_contain_text("39 h")
     await open_grant("1")
     await page.locator("dialog [name=unit]").select_option("day")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.get_by_text("Desk days can’t be spent by: alice.")).to_be_visible()
 
 
@@ -62,7 +61,7 @@ async def test_member_reads_her_hours_and_their_renewal(node, open_page):
 
 
 async def test_member_with_a_monthly_limit_reads_it_instead_of_no_passes(node, open_page):
-    await good(await node.patch(HQ, {"policy": {"monthly_minutes": 2400}}, await node.admin()))
+    await expect_ok(await node.patch(HQ, {"policy": {"monthly_minutes": 2400}}, await node.admin()))
     await booked(node, await node.user(), "A1", MONDAY, 10)
     page = await own_screen(node, open_page, "mine", device="phone")
     left = "39 h of desk time, out of 40 h. Renews on 1 December."
@@ -103,7 +102,9 @@ async def cancel_after_renewal(node, page, button, warning):
     await expect(page.locator(".passes-left")).to_contain_text("Renews on 22 January")
 
     async def confirmed():
-        return (await good(await node.get("/api/v1/bookings?when=upcoming&status=confirmed", alice)))["items"]
+        return (await expect_ok(await node.get("/api/v1/bookings?when=upcoming&status=confirmed", alice)))[
+            "items"
+        ]
 
     before = await confirmed()
     dialog = page.locator("dialog[open]")
@@ -159,12 +160,12 @@ async def test_new_group_policy_copies_the_switch_and_unusable_days_are_named(no
     await require_passes(node, 3)
     admin = await node.admin()
     await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
-    await show(page, "space?id=hq&tab=rules")
+    await open_admin_view(page, "space?id=hq&tab=rules")
     await page.get_by_role("switch", name="Charge desks by the hour").check()
     await page.locator("details", has_text="Team").locator("summary").click()
     await page.get_by_role("button", name="Edit: Team").click()
-    await submit(page)
+    await submit_dialog(page)
     await page.get_by_role("button", name="Save", exact=True).click()
     await expect(page.locator("#toasts")).to_contain_text("Desk days can’t be spent by: alice.")
-    (team,) = (await good(await node.get(HQ, admin)))["space"]["group_policies"]
+    (team,) = (await expect_ok(await node.get(HQ, admin)))["space"]["group_policies"]
     assert team["policy"]["desks_by_hour"]

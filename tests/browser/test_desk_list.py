@@ -3,11 +3,9 @@
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked
 from tests.browser.pages import assert_accessible
-from tests.browser.support.admin import dialog, send, show
-from tests.browser.support.admin_maintenance import page
+from tests.browser.support.dialogs import dialog, press_in_dialog
+from tests.browser.support.navigation import open_admin_view
 from tests.client.support.seat_lists import INVALID_INPUTS, LISTS
-
-__all__ = ["page"]
 
 
 async def test_web_page_parses_typed_desk_lists_the_same_way_as_cli(unbundled, open_page):
@@ -29,12 +27,12 @@ async def test_desks_are_added_edited_and_removed_in_bulk(node, page):
     admin = await node.admin()
     await node.patch("/api/v1/admin/spaces/hq/seats/A1", {"attributes": ["quiet"], "zone": "Old"}, admin)
     await booked(node, admin, "A1", MONDAY, 10)
-    await show(page, "space?id=hq&tab=seats")
+    await open_admin_view(page, "space?id=hq&tab=seats")
     await page.get_by_role("button", name="Add desks").click()
     await dialog(page).locator("[name=seats]").fill("Стол 1–12, desk a2")
     await expect(dialog(page).get_by_role("status")).to_contain_text("Already in this space: desk a2")
     await dialog(page).locator("[name=seats]").fill("Стол 1–12")
-    await send(page, "Add")
+    await press_in_dialog(page, "Add")
     await page.locator("[data-seat=Stol-2] input").click()
     await page.locator("[data-seat=A1] input").click(modifiers=["Shift"])
     await assert_accessible(page)
@@ -42,7 +40,7 @@ async def test_desks_are_added_edited_and_removed_in_bulk(node, page):
     chosen = list(before)[: list(before).index("Stol-2") + 1]
     await page.locator(".seat-bar .main").click()
     await dialog(page).locator("[value=monitor]").check()
-    await send(page, "Save")
+    await press_in_dialog(page, "Save")
     await expect(page.locator(".seat-bar")).to_be_hidden()
     after = await seats(node)
     assert chosen == [each for each, seat in after.items() if "monitor" in seat["attributes"]]
@@ -58,9 +56,9 @@ async def test_desks_are_added_edited_and_removed_in_bulk(node, page):
 
 async def test_only_never_booked_space_can_be_deleted(node, page):
     await booked(node, await node.admin(), "A1", MONDAY, 10)
-    await show(page, "space?id=hq&tab=general")
+    await open_admin_view(page, "space?id=hq&tab=general")
     await expect(page.get_by_role("button", name="Delete space")).to_have_count(0)
-    await show(page, "space?id=kolkata&tab=general")
+    await open_admin_view(page, "space?id=kolkata&tab=general")
     await page.get_by_role("button", name="Delete space").click()
     await dialog(page).get_by_role("button", name="Delete space").click()
     await expect(page.locator("li[data-space=hq]")).to_be_visible()

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.paths import BOOKINGS
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
-from tests.browser.support.all_day import office_with_admin_alice
+from tests.browser.support.offices import office_with_admin_alice
 
 
 async def test_new_booking_runs_past_midnight_until_next_mornings_booking(node, open_page):

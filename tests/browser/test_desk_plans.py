@@ -3,42 +3,43 @@
 from __future__ import annotations
 
 from tests.api.conftest import Node
-from tests.api.support.approval import require_approval
+from tests.api.support.spaces import require_approval
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen, place
 from tests.browser.pages import accept_dates, assert_accessible, hold_requests, row_action
-from tests.browser.support.desk_plans import desk, places, submit
+from tests.browser.support.dialogs import submit_dialog
+from tests.browser.support.front_desk import booked_seats, open_desk
 
 
 async def test_staff_manages_series_and_waitlist_of_user(node: Node, open_page: OpenPage) -> None:
     alice = await node.user()
     await booked(node, await node.user("bob"), "B1", MONDAY, 8, 2)
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await page.get_by_role("button", name="Series and waitlist").click()
     await page.locator("dialog [name=who]").fill("alice")
-    await submit(page)
+    await submit_dialog(page)
     series, entry = page.locator("[data-series]"), page.locator("[data-waiting]")
 
     await page.locator("[data-act=newSeries]").click()
-    await submit(page)
+    await submit_dialog(page)
     await accept_dates(page)
     await expect(series).to_contain_text("4 bookings")
     await series.locator("[data-act=change]").click()
     await page.locator("dialog [name=seat]").select_option("A2")
-    await submit(page)
+    await submit_dialog(page)
     await accept_dates(page)
     await expect(series).to_contain_text("A2")
-    assert await places(node, alice) == [("A2", "confirmed")] * 4
+    assert await booked_seats(node, alice) == [("A2", "confirmed")] * 4
 
     await page.locator("[data-act=join]").click()
     await page.locator("dialog [name=seat]").select_option("B1")
     await start_chip(page, "08:00").check()
-    await submit(page)
+    await submit_dialog(page)
     await entry.locator("[data-act=change]").click()
     await start_chip(page, "09:00").check()
-    await submit(page)
+    await submit_dialog(page)
     await expect(entry).to_contain_text("09:00–10:00")
     await assert_accessible(page)
 
@@ -46,18 +47,18 @@ async def test_staff_manages_series_and_waitlist_of_user(node: Node, open_page: 
         await line.locator(f"[data-act={action}]").click()
         await page.locator("dialog[open]").last.locator("button.danger").click()
         await expect(line).to_have_count(0)
-    assert await places(node, alice) == [("A2", "cancelled")] * 4
+    assert await booked_seats(node, alice) == [("A2", "cancelled")] * 4
 
 
 async def test_staff_approves_whole_series_in_one_action(node: Node, open_page: OpenPage) -> None:
     await require_approval(node)
     alice = await node.user()
     await called(node, alice, "/api/v1/series", place("A1", MONDAY, 10) | {"rrule": "FREQ=WEEKLY;COUNT=3"})
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await expect(page.locator("[data-request]")).to_have_count(3)
     await row_action(page.locator("[data-request]").first, "approveSeries")
     await expect(page.locator("[data-request]")).to_have_count(0)
-    assert await places(node, alice) == [("A1", "confirmed")] * 3
+    assert await booked_seats(node, alice) == [("A1", "confirmed")] * 3
 
 
 async def test_user_with_delegated_access_sees_recurring_bookings_and_removes_waitlist_entry(
@@ -78,7 +79,7 @@ async def test_user_with_delegated_access_sees_recurring_bookings_and_removes_wa
 
 
 async def test_buttons_that_need_the_day_are_disabled_while_it_loads(node: Node, open_page: OpenPage) -> None:
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     may_answer = await hold_requests(page, "/day?")
     await page.get_by_role("button", name="Next day").click()
     for name in ("New booking", "Series and waitlist", "Fixed desks"):

@@ -8,8 +8,8 @@ import pytest
 from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.support.front_desk import a_clerk
-from tests.api.support.rooms import Office
+from tests.api.support.accounts import create_clerk
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket
 from tests.browser.conftest import OpenPage
@@ -69,7 +69,7 @@ async def test_booking_owner_checks_in_by_qr_code(node: Node, open_page: OpenPag
 
 
 async def test_cancelling_a_meeting_at_its_door_asks_first(node: Node, open_page: OpenPage) -> None:
-    booking = await booked(node, (await Office().open(node)).alice, "A1", MONDAY, 10)
+    booking = await booked(node, (await RoomOffice().open(node)).alice, "A1", MONDAY, 10)
     node.replica.set_clock(f"{MONDAY}T09:50:00+03:00")
     link = (await (await node.get("/api/v1/spaces/hq/qr?seat_id=A1")).json())["link"]
     page = await own_screen(node, open_page, link.partition("#/")[2], language="en")
@@ -103,7 +103,7 @@ async def test_kiosk_shows_availability_until_it_is_removed(
 ) -> None:
     """The kiosk needs no login and shows no user names."""
     words = WORDS[language]
-    clerk, alice = await a_clerk(node), await node.user()
+    clerk, alice = await create_clerk(node), await node.user()
     kiosks = "/api/v1/spaces/hq/kiosks"
     made = await (await node.post(kiosks, {"name": "Lobby"}, clerk)).json()
     node.replica.set_clock(f"{MONDAY}T09:50:00+03:00")
@@ -130,7 +130,7 @@ async def test_kiosk_shows_availability_until_it_is_removed(
 
 
 async def test_staff_sets_up_kiosk_and_prints_qr_codes(node: Node, open_page: OpenPage) -> None:
-    await a_clerk(node)
+    await create_clerk(node)
     page = await open_page("about:blank")
     await goto_as(page, str(node.client.make_url("/")), "clerk", PASSWORD)
     await page.locator("#nav").get_by_role("link", name="Front desk").click()

@@ -15,7 +15,7 @@ from tests.browser.booking import date_of, set_hours, show_timeline, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, goto_as
 from tests.browser.people import PASSWORD
-from tests.browser.support.every_view import go, routes
+from tests.browser.support.navigation import all_routes, open_view
 
 # Re-exported because the `cluster` fixture reads its arguments from the test module's `CLUSTER`.
 from tests.browser.world import CLUSTER as CLUSTER
@@ -45,8 +45,8 @@ async def test_every_view_is_accessible_and_fits_window(
     page = await open_page("about:blank", language=language, device=device, scheme=scheme)
     await goto_as(page, next(iter(cluster)).url, ADMIN_LOGIN, ADMIN_PASSWORD)
     found = []
-    for route in [*routes(), f"book?space=loft&date={date_of(world.at(0, 12))}"]:
-        await go(page, route)
+    for route in [*all_routes(), f"book?space=loft&date={date_of(world.at(0, 12))}"]:
+        await open_view(page, route)
         for check in (assert_accessible, assert_no_sideways_scroll):
             try:
                 await check(page)
@@ -94,7 +94,7 @@ async def test_visitor_books_cancels_and_finds_booking_in_history(
     await expect(booked).to_have_count(0)
     await page.locator("#nav").get_by_role("link", name=words["history"]).click()
     await expect(booked).to_contain_text(words["cancelled"])
-    await go(page, f"book?space=loft&date={date_of(world.at(day, 12))}")
+    await open_view(page, f"book?space=loft&date={date_of(world.at(day, 12))}")
     await expect(cell).to_have_attribute("data-state", "free")
 
 

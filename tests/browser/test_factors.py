@@ -7,8 +7,9 @@ from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import Visitor, identity_provider
-from tests.api.support.factors import POLICY, administrator, enrol, next_code
-from tests.api.support.passkeys import enrol as add_passkey
+from tests.api.support.accounts import create_admin_alice
+from tests.api.support.paths import FACTOR_POLICY
+from tests.api.support.second_factors import enrol_app, enrol_passkey, next_code
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
@@ -42,7 +43,7 @@ async def give_password(page: Page, login: str) -> None:
 
 
 async def test_passkey_is_added_and_used_for_login_and_step_up(node: Node, open_page: OpenPage) -> None:
-    await administrator(node)
+    await create_admin_alice(node)
     page = await own_screen(node, open_page, "account?part=security", "localhost")
     devtools = await page.context.new_cdp_session(page)
     await devtools.send("WebAuthn.enable")
@@ -69,14 +70,16 @@ async def test_passkey_is_added_and_used_for_login_and_step_up(node: Node, open_
           - textbox "Recovery code"
           - button "Confirm"
     """)
-    async with page.expect_response(lambda answer: answer.url.endswith(POLICY) and answer.status == 204):
+    async with page.expect_response(
+        lambda answer: answer.url.endswith(FACTOR_POLICY) and answer.status == 204
+    ):
         await page.keyboard.press("Enter")
     assert node.replica.state.accounts.factor_policy == ["admins"]
 
 
 async def test_required_2fa_forces_totp_enrolment_at_login(node: Node, open_page: OpenPage) -> None:
-    alice = await enrol(node, await administrator(node))
-    assert (await node.put(POLICY, {"required_of": "everybody"}, alice.token)).ok
+    alice = await enrol_app(node, await create_admin_alice(node))
+    assert (await node.put(FACTOR_POLICY, {"required_of": "everybody"}, alice.token)).ok
     await node.register("bob")
     page = await open_page("about:blank", device="phone")
     await set_clock(page, node)
@@ -108,9 +111,9 @@ async def test_required_2fa_forces_totp_enrolment_at_login(node: Node, open_page
 async def test_login_after_reported_intrusion_asks_user_to_confirm_each_2fa_method(
     node: Node, open_page: OpenPage
 ) -> None:
-    alice = await enrol(node, await node.user())
+    alice = await enrol_app(node, await node.user())
     for _ in range(2):
-        await add_passkey(node, alice.token)
+        await enrol_passkey(node, alice.token)
     (latest, *_) = (await (await node.get("/api/v1/me/security-log", alice.token)).json())["items"]
     assert (await node.post(f"/api/v1/me/security-log/{latest['number']}/not-me", {}, alice.token)).ok
     page = await open_page("about:blank", device="phone")
@@ -136,12 +139,12 @@ async def test_login_after_reported_intrusion_asks_user_to_confirm_each_2fa_meth
 
 @pytest.mark.nightly
 async def test_sso_login_needs_second_factor_and_admin_can_reset_it(node: Node, open_page: OpenPage) -> None:
-    await administrator(node)
+    await create_admin_alice(node)
     async with identity_provider(node):
         visitor = Visitor(node)
         await visitor.log_in()
         me = await visitor.me()
-        ada = await enrol(node, me["token"], "")
+        ada = await enrol_app(node, me["token"], "")
         page = await open_page(str(node.client.make_url("/#/history")))
         await page.locator("#login").click()
         await page.get_by_role("link", name="Continue with Corp").click()

@@ -1,18 +1,15 @@
 """Browser tests of what a view puts in sight: search matches, meeting titles, people in order, and the start time."""
 
-from tests.api.support.rooms import Office
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked, own_screen
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page
-from tests.browser.support.desk_plans import desk
-
-__all__ = ["page"]
+from tests.browser.support.front_desk import open_desk
+from tests.browser.support.navigation import open_admin_view
 
 
 async def test_front_desk_search_filters_seat_grid(node, open_page):
     await booked(node, await node.user("nora"), "B1", MONDAY, 10)
-    page = await desk(node, open_page)
+    page = await open_desk(node, open_page)
     search, seats = page.get_by_role("searchbox"), page.locator(".desk-row[aria-label] > b")
     await search.fill("Nora")
     await expect(seats).to_have_text(["Desk B1"])
@@ -26,7 +23,7 @@ async def test_front_desk_search_filters_seat_grid(node, open_page):
 
 
 async def test_history_shows_meeting_title(node, open_page):
-    await (await Office().open(node)).book(subject="Budget")
+    await (await RoomOffice().open(node)).book(subject="Budget")
     page = await own_screen(node, open_page, "history")
     await expect(page.locator("[data-booking] summary strong")).to_have_text("Budget · Desk A1")
 
@@ -34,5 +31,5 @@ async def test_history_shows_meeting_title(node, open_page):
 async def test_people_are_sorted_by_name(node, page):
     for login in ("zoe", "aaron"):
         await node.register(login)
-    await show(page, "people")
+    await open_admin_view(page, "people")
     await expect(page.locator("[data-person]").first).to_have_attribute("data-person", "aaron")

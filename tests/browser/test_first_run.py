@@ -7,13 +7,13 @@ import pytest_asyncio
 
 from deskraft import scaffold
 from tests.api.conftest import PASSWORD, expect_problem
-from tests.api.support.locales import dictionary
-from tests.api.support.pictures import png
+from tests.api.support.files import png
+from tests.api.support.page_files import load_translations
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY, called
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.support.first_run import at_step, bootstrapped, managed_spaces, visit, visit_as_admin
+from tests.browser.support.first_run import expect_step, managed_spaces, new_cluster, visit, visit_as_admin
 
 DRAWING = png(900, 500)
 OFFICES = {
@@ -25,18 +25,18 @@ OFFICES = {
 @pytest_asyncio.fixture(loop_scope="session")
 async def fresh(replica, tmp_path, node_port):
     scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
-    async with bootstrapped(replica, tmp_path / "cluster.yml", node_port) as node:
+    async with new_cluster(replica, tmp_path / "cluster.yml", node_port) as node:
         yield node
 
 
 async def go_on(page, to):
     await page.locator("#setup-next").click()
-    await at_step(page, to)
+    await expect_step(page, to)
 
 
 async def start(page, name, desks):
     """Fill in the wizard's name, hours and desks steps, stopping before the click that creates the space."""
-    await at_step(page, "name")
+    await expect_step(page, "name")
     await page.locator("[name=name]").fill(name)
     await go_on(page, "hours")
     await go_on(page, "desks")
@@ -92,7 +92,7 @@ async def test_manager_sets_up_office_and_invited_member_books(fresh, open_page,
     for registration, privacy in (("open", "known"), ("invitation", "everyone")):
         await page.locator(f"[name=registration][value={registration}]").check()
         await expect(page.locator("[data-privacy]")).to_contain_text(
-            dictionary(language)[f"admin.setup.privacy.{privacy}"][:20]
+            load_translations(language)[f"admin.setup.privacy.{privacy}"][:20]
         )
     await assert_accessible(page)
     await go_on(page, "people")
@@ -138,7 +138,7 @@ async def set_up_coworking(node, open_page):
     await start(page, "Loft", "A1-A3")
     await go_on(page, "plan")
     await page.reload()
-    await at_step(page, "plan")
+    await expect_step(page, "plan")
     for step in ("rules", "people", "done"):
         await go_on(page, step)
         await assert_no_sideways_scroll(page)
@@ -175,10 +175,10 @@ async def test_going_back_in_setup_wizard_edits_new_space_and_booked_default_spa
     await assert_no_sideways_scroll(page)
     await page.locator("#setup-next").click()
     await page.locator("dialog button.danger").click()
-    await at_step(page, "plan")
+    await expect_step(page, "plan")
     for step in ("desks", "hours"):
         await page.get_by_role("button", name="Back").click()
-        await at_step(page, step)
+        await expect_step(page, step)
     await page.get_by_label("Saturday").check()
     await page.locator("[name=slot]").select_option("day")
     await assert_accessible(page)
@@ -265,5 +265,5 @@ async def test_setup_wizard_waits_for_uploaded_floor_image_to_decode_before_cont
     )
     await page.locator("#setup-next").click()
     await page.evaluate("release()")
-    await at_step(page, "rules")
+    await expect_step(page, "rules")
     assert len((await managed_spaces(fresh))[0]["pictures"]) == 1

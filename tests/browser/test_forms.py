@@ -10,10 +10,8 @@ from tests.api.conftest import Node
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible
-from tests.browser.support.admin import dialog, send, show
-from tests.browser.support.admin_maintenance import page
-
-__all__ = ["page"]
+from tests.browser.support.dialogs import dialog, press_in_dialog
+from tests.browser.support.navigation import open_admin_view
 
 HQ = "/api/v1/admin/spaces/hq"
 UI = """async () => {
@@ -37,10 +35,10 @@ async def test_toast_appears_in_page_or_dialog_and_expires(unbundled: Node, open
     on_page, in_dialog = page.locator("#toasts .toast p"), page.locator("dialog .toast p")
     await page.evaluate("ui.toast('Before', {undo() {}}); open_(); ui.toast('Late', {undo() {}}); 0")
     await expect(on_page).to_have_text(["Before", "Late"])
-    await send(page, "Fail")
+    await press_in_dialog(page, "Fail")
     await expect(in_dialog).to_have_text(["Refused"])
     await page.clock.run_for(10)
-    await send(page, "Finish")
+    await press_in_dialog(page, "Finish")
     await expect(on_page).to_have_text(["Before", "Late", "Finished"])
 
     await page.clock.run_for(10)
@@ -70,15 +68,15 @@ async def test_warning_shown_as_dialog_closes_stays_on_page(unbundled: Node, ope
 
 
 async def test_leaving_changed_form_asks_for_confirmation(node: Node, page: Page) -> None:
-    await show(page, "space?id=york&tab=general")
+    await open_admin_view(page, "space?id=york&tab=general")
     name, away = page.locator("[name=name]"), page.locator(".side-nav a[href$=hours]")
     await name.fill("Manhattan")
     await expect(page.locator(".admin-unsaved")).to_have_text("Unsaved changes")
     await away.click()
-    await send(page, "Keep editing")
+    await press_in_dialog(page, "Keep editing")
     await expect(page).to_have_url(re.compile("tab=general$"))
     await page.locator("#language").select_option("ru")
-    await send(page, "Keep editing")
+    await press_in_dialog(page, "Keep editing")
     await expect(name).to_have_value("Manhattan")
     unload = "!dispatchEvent(new Event('beforeunload', {cancelable: true}))"
     assert await page.evaluate(unload)
@@ -86,29 +84,29 @@ async def test_leaving_changed_form_asks_for_confirmation(node: Node, page: Page
     assert not await page.evaluate(unload), "a change that was taken back is none"
     await name.fill("Manhattan")
     await away.click()
-    await send(page, "Discard changes")
+    await press_in_dialog(page, "Discard changes")
     await expect(page.locator(".admin-day")).to_have_count(7)
     assert node.replica.state.spaces.by_id["york"].name == "New York"
 
 
 async def test_closing_changed_dialog_asks_for_confirmation(page: Page) -> None:
-    await show(page, "groups")
+    await open_admin_view(page, "groups")
     await page.get_by_role("button", name="New group").click()
     name = page.locator("dialog [name=name]")
     await name.fill("Founders")
     for close in (page.keyboard.press("Escape"), page.keyboard.press("Escape"), page.mouse.click(5, 5)):
         await close
-        await send(page, "Keep editing")
+        await press_in_dialog(page, "Keep editing")
         await expect(page.locator("dialog")).to_have_count(1)
     await expect(name).to_have_value("Founders")
-    await send(page, "Close")
+    await press_in_dialog(page, "Close")
     await assert_accessible(page)
     await dialog(page).get_by_role("button", name="Discard changes").click()
     await expect(page.locator("dialog")).to_have_count(0)
     await page.get_by_role("button", name="New group").click()
     await name.fill("Founders")
     await page.evaluate("history.back()")
-    await send(page, "Discard changes")
+    await press_in_dialog(page, "Discard changes")
     await expect(page.locator("dialog")).to_have_count(0)
 
 
@@ -122,11 +120,11 @@ async def test_admin_menu_groups_views_into_five_sections(page: Page) -> None:
     }
     for group, names in groups.items():
         for name in names:
-            await show(page, name)
+            await open_admin_view(page, name)
             links = page.locator(f".view-admin-{name} [data-section={group.lower()}]")
             await expect(links.locator("> *").first).to_have_text(group)
             await expect(links.locator("[aria-current]")).to_have_attribute("href", f"#/admin/{name}")
-    await show(page, "space?id=york&tab=hours")
+    await open_admin_view(page, "space?id=york&tab=hours")
     await expect(page.get_by_role("main").get_by_role("navigation")).to_have_count(1)
     await expect(page.locator(".side-nav [aria-current]")).to_have_text("Hours")
     await page.set_viewport_size({"width": 360, "height": 740})
@@ -143,7 +141,7 @@ async def switch_on(page: Page, name: str, value: str) -> None:
 async def test_saving_rules_reports_partial_failure_and_can_be_retried(node: Node, page: Page) -> None:
     parts = [{"name": "Evening", "starts": "18:00", "ends": "24:00"}]
     await node.patch(HQ, {"policy": {"gap_minutes": 95}, "day_parts": parts}, await node.admin())
-    await show(page, "space?id=hq&tab=rules")
+    await open_admin_view(page, "space?id=hq&tab=rules")
     await expect(page.locator("[name=gap_minutes]")).to_have_value("95")
     await switch_on(page, "horizon_days", "30")
     await switch_on(page, "grace", "15")
@@ -185,21 +183,21 @@ async def test_editing_group_limit_preserves_group_order_and_concurrent_edits(no
         assert (await node.patch(HQ, {"group_policies": policies}, token)).status == 200
 
     await set_horizons(1, 2)
-    await show(page, "space?id=hq&tab=rules")
+    await open_admin_view(page, "space?id=hq&tab=rules")
     await page.get_by_role("button", name="Edit: first").click()
     await dialog(page).locator("[name=horizon_days]").fill("10")
-    await send(page, "Done")
+    await press_in_dialog(page, "Done")
     await expect(page.locator(".admin-unsaved")).to_have_text("Unsaved changes")
     await set_horizons(1, 20)
     await page.get_by_role("button", name="Save").click()
-    await send(page, "Apply my change too")
+    await press_in_dialog(page, "Apply my change too")
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
     stored = node.replica.state.spaces.rules["hq"].group_policies
     assert [(each.group_id, each.policy.horizon_days) for each in stored] == [("first", 10), ("second", 20)]
 
 
 async def test_page_reports_email_unavailable_without_smtp(page: Page) -> None:
-    await show(page, "mails")
+    await open_admin_view(page, "mails")
     await expect(page.locator(".admin-notice")).to_contain_text("smtp:")
     await page.evaluate("location.hash = '#/reset'")
     await expect(page.locator("main")).to_contain_text("can’t send email")
@@ -218,9 +216,9 @@ async def test_privacy_choice_reverts_when_saving_fails(page: Page) -> None:
 
 
 async def test_special_days_dialog_shows_error_if_end_date_precedes_start_date(page: Page) -> None:
-    await show(page, "space?id=hq&tab=days")
+    await open_admin_view(page, "space?id=hq&tab=days")
     await page.get_by_role("button", name="Add special days").click()
     await page.locator("[name=first]").fill("2027-01-08")
     await page.locator("[name=last]").fill("2027-01-01")
-    await send(page, "Add")
+    await press_in_dialog(page, "Add")
     await expect(dialog(page).get_by_role("alert")).to_have_text("The end date is before the start date.")

@@ -1,22 +1,22 @@
 """Browser tests of a coworking's customer, who books by the hour on a phone: where, when, and on what terms."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import BOOKINGS
-from tests.api.support.rooms import Office
+from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.responses import expect_ok
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, expect_hours, set_hours, stage, start_chip, tile
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import log_in
-from tests.browser.support.hourly_customer import add_annex
-from tests.browser.support.responsive_layout import at_home
+from tests.browser.support.navigation import open_book_as_visitor
+from tests.browser.support.offices import add_annex
 
 DESKS = ("A1", "A2", "A3", "B1")
 
 
 async def stored(node, token):
     """Return the seat, the start and the end time of each of a user's bookings."""
-    items = (await good(await node.get(BOOKINGS, token)))["items"]
+    items = (await expect_ok(await node.get(BOOKINGS, token)))["items"]
     return sorted((item["seat_id"], item["starts_at"][:16], item["ends_at"][11:16]) for item in items)
 
 
@@ -44,7 +44,7 @@ async def test_day_opens_on_free_hours_and_counts_the_desks_of_each_start(node, 
     bob = await node.user("bob")
     for slots, seat in enumerate(DESKS, 1):
         await booked(node, bob, seat, MONDAY, 9, slots)
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone")
     await expect(bar(page)).to_contain_text("Desk A1 · 10:00–11:00")
     counts = page.locator(".time-starts label:nth-child(-n + 5) small")
     await expect(counts).to_have_text(["4 desks", "taken", "1 desk", "2 desks", "3 desks"])
@@ -56,7 +56,7 @@ async def test_day_opens_on_free_hours_and_counts_the_desks_of_each_start(node, 
 
 
 async def test_every_screen_names_her_usual_space_until_she_picks_another(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     await called(
         node,
         office.alice,
@@ -82,9 +82,9 @@ async def test_every_screen_names_her_usual_space_until_she_picks_another(node, 
 
 async def test_address_opening_hours_and_reason_of_a_closure_are_shown(node, open_page):
     admin = await node.admin()
-    await good(await node.patch(HQ, {"address": "13 Mill Lane"}, admin))
+    await expect_ok(await node.patch(HQ, {"address": "13 Mill Lane"}, admin))
     await called(node, admin, f"{HQ}/days", {"first": MONDAY, "reason": "Cleaning"})
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone")
     await expect(page.locator("main .empty")).to_contain_text("Closed on this day: Cleaning")
     await page.get_by_role("button", name="Go to the next open day").tap()
     await expect(page.locator(".book-about")).to_have_text("13 Mill Lane · Open 08:00–22:00")
@@ -93,7 +93,7 @@ async def test_address_opening_hours_and_reason_of_a_closure_are_shown(node, ope
 
 async def test_deadline_is_shown_and_a_booking_past_it_asks_first(node, open_page):
     alice = await node.user()
-    await good(await node.patch(HQ, {"policy": {"cancel_cutoff_minutes": 24 * 60}}, await node.admin()))
+    await expect_ok(await node.patch(HQ, {"policy": {"cancel_cutoff_minutes": 24 * 60}}, await node.admin()))
     page = await own_screen(node, open_page, f"book?date={MONDAY}", device="phone")
     await start_chip(page, "18:00").check()
     await tile(page, "A2").tap()
@@ -112,7 +112,7 @@ async def test_deadline_is_shown_and_a_booking_past_it_asks_first(node, open_pag
 
 
 async def test_personal_limits_decide_the_deadline_that_is_shown(node, open_page):
-    me = await good(await node.get("/api/v1/me", await node.user()))
+    me = await expect_ok(await node.get("/api/v1/me", await node.user()))
     limits = {"policies": [{"space_id": "hq", "policy": {"cancel_cutoff_minutes": 120}}]}
     assert (await node.post(f"/api/v1/admin/users/{me['id']}/limits", limits, await node.admin())).ok
     page = await own_screen(node, open_page, f"book?date={MONDAY}", device="phone")
@@ -144,7 +144,7 @@ async def test_seat_page_warns_of_a_second_desk_beside_her_running_one(node, ope
 
 async def test_visitors_hours_survive_her_login(node, open_page):
     await node.register("alice")
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone")
     await set_hours(page, "14:00", "16:00")
     await log_in(page, "alice", PASSWORD)
     await expect(page.get_by_text("More options")).to_be_visible()
@@ -170,7 +170,7 @@ async def test_hours_survive_a_reload_a_new_space_and_a_change_of_space(node, op
 
 
 async def test_hours_of_a_room_search_survive_a_reload(node, open_page):
-    await Office().open(node)
+    await RoomOffice().open(node)
     page = await own_screen(node, open_page, f"rooms?space=hq&date={MONDAY}", device="phone")
     await set_hours(page, "19:00", "21:00")
     await page.reload()
@@ -180,7 +180,7 @@ async def test_hours_of_a_room_search_survive_a_reload(node, open_page):
 async def test_request_past_the_deadline_is_final_only_once_approved(node, open_page):
     await node.register("alice")
     policy = {"cancel_cutoff_minutes": 24 * 60, "approval_minutes": 60}
-    await good(await node.patch(HQ, {"policy": policy}, await node.admin()))
+    await expect_ok(await node.patch(HQ, {"policy": policy}, await node.admin()))
     page = await own_screen(node, open_page, f"book?date={MONDAY}", device="phone")
     await expect(bar(page)).to_contain_text("Once it is approved, you can’t cancel it.")
     await bar(page).locator(".main").tap()
@@ -196,13 +196,13 @@ async def test_undo_restores_a_booking_that_was_cancelled_on_its_ticket(node, op
     await bar(page).get_by_role("button", name="Cancel booking").tap()
     async with page.expect_response("**/restore"):
         await page.locator(".toast").get_by_role("button", name="Undo").tap()
-    (booking,) = (await good(await node.get(BOOKINGS, alice)))["items"]
+    (booking,) = (await expect_ok(await node.get(BOOKINGS, alice)))["items"]
     assert booking["status"] == "confirmed"
 
 
 async def test_visitor_is_told_that_her_desk_was_taken_while_she_logged_in(node, open_page):
     alice = await node.user()
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone")
     await bar(page).locator(".main").tap()
     await page.locator("dialog [name=username]").fill("alice")
     await page.locator("dialog [name=password]").fill(PASSWORD)
@@ -237,7 +237,7 @@ async def test_tap_meant_for_a_replaced_suggestion_books_nothing(node, open_page
 
 async def test_half_hour_fits_its_chip_on_a_small_phone(node, open_page):
     await add_annex(node, slot_minutes=30)
-    page = await at_home(node, open_page, "annex", MONDAY, device="phone", language="ru")
+    page = await open_book_as_visitor(node, open_page, "annex", MONDAY, device="phone", language="ru")
     await page.set_viewport_size({"width": 360, "height": 740})
     chip = page.locator(".time-lengths span").first
     await expect(chip).to_have_text("30 мин")
@@ -257,7 +257,7 @@ async def test_ten_minutes_before_closing_only_the_rest_of_the_day_is_offered(no
 async def test_only_slot_of_a_day_is_not_called_the_whole_day_once_it_runs(node, open_page):
     node.replica.set_clock(f"{MONDAY}T19:50:00+03:00")
     await add_annex(node, slot_minutes=720)
-    page = await at_home(node, open_page, "annex", MONDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "annex", MONDAY, device="phone")
     durations = page.locator(".time-lengths label:visible")
     await expect(durations).to_have_text(["Rest of the day"])
     await page.get_by_role("radio", name="24 November").check()

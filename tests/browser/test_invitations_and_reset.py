@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.support.password_recovery import NEW, mailed, reached
-from tests.api.support.personal_invitations import import_people, invite
-from tests.api.support.registration import sends_mail
+from tests.api.support.accounts import NEW_PASSWORD, mailed_reset_code, register_with_trusted_address
+from tests.api.support.delivery import open_mail_sink
+from tests.api.support.invitations import import_people, invite_people
 from tests.browser.assertions import expect
 from tests.browser.booking import stage
 from tests.browser.conftest import OpenPage
@@ -47,10 +47,10 @@ async def test_admin_requires_invitations_and_invited_user_registers(node: Node,
     await guest.locator("[name=new]").fill("password123")
     await guest.get_by_role("button", name="Register").click()
     await expect(guest.get_by_role("alert")).to_contain_text("easy to guess")
-    await guest.locator("[name=new]").fill(NEW)
+    await guest.locator("[name=new]").fill(NEW_PASSWORD)
     await guest.get_by_role("button", name="Register").click()
     await expect(guest.locator("#account")).to_be_visible()
-    await node.tokens("bob", NEW)
+    await node.tokens("bob", NEW_PASSWORD)
 
 
 @pytest.mark.parametrize("language", ["en", pytest.param("ru", marks=pytest.mark.nightly)])
@@ -83,8 +83,8 @@ async def test_api_token_is_created_and_revoked(node: Node, open_page: OpenPage,
 
 
 async def test_forgotten_password_is_reset_by_emailed_link(node: Node, open_page: OpenPage) -> None:
-    await sends_mail(node)
-    await reached(node)
+    await open_mail_sink(node)
+    await register_with_trusted_address(node)
     page = await open_page("about:blank", language="en", device="phone")
     await set_clock(page, node)
     await page.goto(str(node.client.make_url("/")))
@@ -93,12 +93,12 @@ async def test_forgotten_password_is_reset_by_emailed_link(node: Node, open_page
     await page.locator("[name=username]").fill("alice")
     await page.get_by_role("button", name="Send the link").click()
     await expect(page.get_by_text("an email is on its way")).to_be_visible()
-    await page.goto(str(node.client.make_url(f"/#/reset?code={mailed(node)}")))
-    await page.locator("[name=new]").fill(NEW)
+    await page.goto(str(node.client.make_url(f"/#/reset?code={mailed_reset_code(node)}")))
+    await page.locator("[name=new]").fill(NEW_PASSWORD)
     await assert_accessible(page)
     await page.get_by_role("button", name="Change password").click()
     await expect(page.get_by_role("dialog")).to_be_visible()
-    await node.tokens("alice", NEW)
+    await node.tokens("alice", NEW_PASSWORD)
 
 
 @pytest.mark.parametrize("is_imported", [False, True])
@@ -106,7 +106,7 @@ async def test_new_member_reaches_book_before_her_language_is_saved(node, open_p
     admin = await node.admin()
     if is_imported:
         await import_people(node, admin)
-        invitation = (await invite(node, admin))["ada.lovelace"]
+        invitation = (await invite_people(node, admin))["ada.lovelace"]
     else:
         invitation = await called(node, admin, "/api/v1/admin/invitations", {})
     page = await open_page("about:blank", language="ru", device="phone")
@@ -115,7 +115,7 @@ async def test_new_member_reaches_book_before_her_language_is_saved(node, open_p
     await page.goto(str(node.client.make_url(f"/#/join?invitation={invitation['code']}")))
     if not is_imported:
         await page.locator("main [name=username]").fill("vera")
-    await page.locator("main [name=new]").fill(NEW)
+    await page.locator("main [name=new]").fill(NEW_PASSWORD)
     await page.keyboard.press("Enter")
     await expect(stage(page)).to_be_visible()
     async with page.expect_response(lambda response: response.request.post_data == '{"language":"ru"}'):

@@ -9,14 +9,13 @@ from datetime import datetime
 
 from scripts.tools.servers.mail_server import mail_server
 from tests.api.conftest import PASSWORD
-from tests.api.support.front_desk import BOOKINGS
-from tests.api.support.meeting_emails import ROOMS, Team
-from tests.api.support.series_changes import starts, take, wait_until
+from tests.api.support.paths import BERLIN, BOOKINGS
+from tests.api.support.team import Team, advance_to_day, occupy_room, series_starts
 from tests.browser.assertions import expect
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import accept_dates, goto_as, row_action, unfold_dates
-from tests.browser.support.desk_plans import submit
-from tests.browser.support.meeting_series import book_weekly, closed
+from tests.browser.support.dialogs import expect_no_dialog, submit_dialog
+from tests.browser.support.rooms import book_weekly
 
 EVERYONE = ("alice", "bob", "carol", "vera")
 
@@ -55,8 +54,8 @@ async def live_through(team, open_page):
     await check(10)
     decline_link = team.link("vera")
 
-    await take(team, "2027-01-14")
-    await wait_until(team, "2027-01-02")
+    await occupy_room(team, "2027-01-14")
+    await advance_to_day(team, "2027-01-02")
     page, rows = await visit("mine")
     await row_action(rows.first, "move")
     await page.locator("dialog [name=scope]").select_option("all")
@@ -69,7 +68,7 @@ async def live_through(team, open_page):
         await clash.locator("option", has_text="D2").get_attribute("value")
     )
     await accept_dates(page)
-    await closed(page)
+    await expect_no_dialog(page)
     assert "Thursday" in await check(5)
 
     await unfold_dates(page)
@@ -82,19 +81,19 @@ async def live_through(team, open_page):
     await expect(rows.nth(2)).to_contain_text("21 Jan")
     await check(5)
 
-    await wait_until(team, "2027-01-26")
+    await advance_to_day(team, "2027-01-26")
     assert await team.mails() == {"alice": 1}
     assert "Extend series" in team.last["alice"].body("plain")
     page, rows = await visit("mine", device="phone")
     await row_action(rows.last, "extendSeries")
     await expect(page.locator("dialog [name=until]")).to_have_value("2027-08-05")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator(".series-dates [data-state=free]")).to_have_count(26)
     await accept_dates(page)
-    await closed(page)
+    await expect_no_dialog(page)
     await check(28)
 
-    await wait_until(team, "2027-06-01")
+    await advance_to_day(team, "2027-06-01")
     guest = await open_page(str(team.node.client.make_url(decline_link)), device="phone")
     await guest.get_by_text("Decline only one date").click()
     await expect(guest.locator("details").get_by_role("button")).to_have_count(10)
@@ -112,8 +111,8 @@ async def test_clash_on_the_first_date_does_not_change_the_room_or_the_day_of_th
     async with mail_server() as server:
         team = await Team().open(node, server)
     series = await team.book("bob", rrule="FREQ=WEEKLY;COUNT=3")
-    await take(team, "2026-12-03")
-    await team.send("patch", ROOMS, {"room_policy": {"horizon_days": 60}}, "admin")
+    await occupy_room(team, "2026-12-03")
+    await team.send("patch", BERLIN, {"room_policy": {"horizon_days": 60}}, "admin")
     page = await own_screen(node, open_page, "mine", language="en")
     rows = page.locator("[data-booking]")
     await unfold_dates(page)
@@ -124,14 +123,14 @@ async def test_clash_on_the_first_date_does_not_change_the_room_or_the_day_of_th
         await expect(page.locator("dialog .book-summary")).to_contain_text("D1")
         await page.locator("dialog footer .main").click()
         await accept_dates(page)
-        await closed(page)
-        assert await starts(team, series) == [f"12-{day}T10:00" for day in expected.split()]
+        await expect_no_dialog(page)
+        assert await series_starts(team, series) == [f"12-{day}T10:00" for day in expected.split()]
         # The list reloads after the dialog closes, and the next dialog takes its dates from the list.
         await expect(rows.first.locator("[data-act=move]")).to_have_attribute(
             "aria-label", re.compile(f", {int(expected[:2])} Dec")
         )
     await row_action(rows.last, "extendSeries")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator(".series-dates small", has_text="that far ahead")).to_have_count(1)
     await accept_dates(page)
     await expect(page.get_by_text("and 19 more")).to_be_visible()

@@ -1,21 +1,21 @@
 """Browser tests of meeting attendees: colleague search, attendee notifications, and visitors at the front desk."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.support.admin_spaces import good
-from tests.api.support.directory import LISTING, SETTINGS
-from tests.api.support.rooms import Office
+from tests.api.support.paths import DIRECTORY_LISTING, SETTINGS
+from tests.api.support.responses import expect_ok
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, called, own_screen, place, set_clock
 from tests.browser.pages import goto_as
-from tests.browser.support.room_timeline import cell
-from tests.browser.support.rooms import look
+from tests.browser.support.navigation import assert_usable
+from tests.browser.support.rooms import room_cell
 
 
 async def test_attendee_search_explains_empty_result(node, open_page):
-    office = await Office().open(node)
-    await good(await node.patch(SETTINGS, {"registration": "closed"}, office.admin))
+    office = await RoomOffice().open(node)
+    await expect_ok(await node.patch(SETTINGS, {"registration": "closed"}, office.admin))
     page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
-    await cell(page, "B1", "10:00").click()
+    await room_cell(page, "B1", "10:00").click()
     await page.locator("dialog [name=attendee]").fill("bob")
     await expect(page.locator(".rooms-offers")).to_contain_text("an administrator can open the directory")
 
@@ -33,13 +33,13 @@ async def test_attendee_search_explains_empty_result(node, open_page):
     await bob.evaluate("location.hash = '#/account'")
     async with bob.expect_response(lambda response: response.request.method == "PUT"):
         await bob.locator("[name=listed]").uncheck()
-    assert (await office.get(LISTING, office.bob))["listed"] is False
+    assert (await office.get(DIRECTORY_LISTING, office.bob))["listed"] is False
     await page.locator("dialog [name=attendee]").fill("bob")
     await expect(page.locator(".rooms-offers")).to_contain_text("No colleague with that name")
 
 
 async def test_meeting_notifications_and_read_state_sync_across_browsers(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     meeting = {
         "subject": "Budget",
         "attendees": [{"user_id": office.alice_id}],
@@ -64,7 +64,7 @@ async def test_meeting_notifications_and_read_state_sync_across_browsers(node, o
 
 
 async def test_front_desk_lists_and_searches_visitors(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     await called(node, office.admin, f"/api/v1/admin/users/{office.alice_id}/staff", {"staff_of": ["hq"]})
     guests = [
         {"name": "José <b>"},
@@ -79,8 +79,8 @@ async def test_front_desk_lists_and_searches_visitors(node, open_page):
     page = await own_screen(node, open_page, f"desk?date={MONDAY}", language="ru", device="phone")
     visitors = page.locator("[data-visitor]")
     await expect(visitors).to_contain_text(["José <b> · 10:00–11:00 · Desk B1", "Vera"])
-    await look(page)
-    await good(
+    await assert_usable(page)
+    await expect_ok(
         await node.put(f"{meeting}/attendees", {"attendees": [{"name": "Josef"}, *guests]}, office.bob)
     )
     await page.locator("main [type=search]").fill("jose")

@@ -1,15 +1,16 @@
 """Browser tests of a weekly meeting: booking it, then moving, editing, declining and cancelling its dates."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import BOOKINGS, id_of
-from tests.api.support.rooms import Office
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.responses import expect_ok
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, own_screen, set_clock
 from tests.browser.pages import accept_dates, goto_as, row_action, unfold_dates
-from tests.browser.support.desk_plans import submit
-from tests.browser.support.meeting_series import book_weekly, closed
-from tests.browser.support.rooms import invite, look
+from tests.browser.support.dialogs import expect_no_dialog, submit_dialog
+from tests.browser.support.navigation import assert_usable
+from tests.browser.support.rooms import book_weekly, invite
 
 
 async def move(page, row, time, scope):
@@ -19,7 +20,7 @@ async def move(page, row, time, scope):
     await page.locator(f"dialog .time-starts label:has([value*='T{time}'])").click()
     await page.locator("dialog footer .main").click()
     await accept_dates(page)
-    await closed(page)
+    await expect_no_dialog(page)
     await expect(page.locator("[data-booking] time").nth(row)).to_contain_text(f"{time}–")
 
 
@@ -30,8 +31,8 @@ async def edit(page, row, scope, title=None, members=()):
     for name in members:
         await invite(page, name, "member")
     await page.locator("dialog [name=scope]").select_option(scope)
-    await submit(page)
-    await closed(page)
+    await submit_dialog(page)
+    await expect_no_dialog(page)
 
 
 async def answer_for(page, row, action, dates, left):
@@ -42,7 +43,7 @@ async def answer_for(page, row, action, dates, left):
 
 
 async def test_recurring_meeting_edit_applies_to_one_date_later_dates_or_all_dates(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     carol = await node.user("carol")
     page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
     rows = page.locator("[data-booking]")
@@ -71,7 +72,7 @@ async def test_recurring_meeting_edit_applies_to_one_date_later_dates_or_all_dat
     await answer_for(other, 1, "decline", "All dates (3)", 0)
     await expect(rows.first).to_contain_text("Declined: bob")
     assert await meetings(office.bob, "id") == []
-    await look(page)
+    await assert_usable(page)
 
     await answer_for(page, 1, "cancel", "Only this one", 3)
     await answer_for(page, 2, "cancel", "All dates (3)", 0)
@@ -79,12 +80,12 @@ async def test_recurring_meeting_edit_applies_to_one_date_later_dates_or_all_dat
 
 
 async def test_moving_all_dates_of_recurring_meeting_shows_cost_per_date(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
     await book_weekly(page, "B1", "10:00", "Budget", 2)
-    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, office.admin))
+    await expect_ok(await node.patch(HQ, {"policy": {"passes_required": True}}, office.admin))
     grant = {"user_id": await id_of(node, office.alice), "unit": "room_hour", "amount": 5}
-    await good(await node.post("/api/v1/admin/passes", grant, office.admin), 201)
+    await expect_ok(await node.post("/api/v1/admin/passes", grant, office.admin), 201)
     await page.reload()
     await row_action(page.locator("[data-booking]").first, "move")
     await page.locator("dialog [name=scope]").select_option("all")

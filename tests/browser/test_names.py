@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.support.display_names import register
+from tests.api.support.accounts import register_and_log_in
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.support.desk import act, at_the_desk, row
+from tests.browser.support.front_desk import act_on_booking, booking_row, open_busy_desk
 
 VARIANTS = [("en", "desktop"), pytest.param("ru", "phone", marks=pytest.mark.nightly)]
 
@@ -65,8 +65,8 @@ async def test_invitation_sets_display_name_and_staff_role(
 async def test_staff_books_extends_and_ends_booking_for_member(
     node: Node, open_page: OpenPage, language, device
 ) -> None:
-    await register(node, "jlee", display_name="Jennifer Lee")
-    page = await at_the_desk(node, open_page, "desk?as=seats", language=language, device=device)
+    await register_and_log_in(node, "jlee", display_name="Jennifer Lee")
+    page = await open_busy_desk(node, open_page, "desk?as=seats", language=language, device=device)
     hours = page.locator(".desk-row[aria-hidden] span")
     await expect(hours.first).to_have_text("10:00")
     await check_layout(page)
@@ -82,18 +82,18 @@ async def test_staff_books_extends_and_ends_booking_for_member(
     await expect(options.last).to_have_attribute("data-person", "guest")
     await check_layout(page)
     await page.keyboard.press("Enter")
-    await expect(row(page, "Jennifer Lee")).to_contain_text("10:00–12:00")
+    await expect(booking_row(page, "Jennifer Lee")).to_contain_text("10:00–12:00")
     token = (await node.tokens("jlee"))["access_token"]
     assert len((await (await node.get("/history", token)).json())["items"]) == 1
 
-    await act(page, "Jennifer Lee", "extend")
+    await act_on_booking(page, "Jennifer Lee", "extend")
     await expect(page.locator("dialog")).to_contain_text("10:00–13:00")
     await page.locator("dialog button.main").click()
-    await expect(row(page, "Jennifer Lee")).to_contain_text("10:00–13:00")
+    await expect(booking_row(page, "Jennifer Lee")).to_contain_text("10:00–13:00")
     await check_layout(page)
-    await act(page, "Jennifer Lee", "leave")
+    await act_on_booking(page, "Jennifer Lee", "leave")
     await page.locator("dialog footer button").last.click()
-    await expect(row(page, "Jennifer Lee")).to_contain_text("10:00–11:00")
+    await expect(booking_row(page, "Jennifer Lee")).to_contain_text("10:00–11:00")
 
 
 @pytest.mark.parametrize("keep", [True, False])

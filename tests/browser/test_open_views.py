@@ -1,11 +1,12 @@
 """Browser tests of views that follow a change of spaces, passes or limits without a reload."""
 
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import HQ
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, set_hours, tile
 from tests.browser.owners import MONDAY, called, own_screen
-from tests.browser.support.desk_plans import desk
+from tests.browser.support.front_desk import open_desk
 
 
 async def test_first_room_and_new_space_appear(node, open_page):
@@ -14,7 +15,7 @@ async def test_first_room_and_new_space_appear(node, open_page):
     page = await own_screen(node, open_page, "rooms")
     tab = page.locator("#nav [data-view=rooms]")
     await expect(tab).to_have_count(0)
-    await good(await node.patch(f"{HQ}/seats/A1", {"kind": "room", "capacity": 4}, admin))
+    await expect_ok(await node.patch(f"{HQ}/seats/A1", {"kind": "room", "capacity": 4}, admin))
     await expect(tab).to_be_visible()
     await expect(page.locator(".time-choice")).to_be_visible()
 
@@ -28,19 +29,19 @@ async def test_first_room_and_new_space_appear(node, open_page):
         {"id": "loft", "name": "Loft", "seats": [{"id": "L1", "label": "L1"}], **hours},
     )
     await expect(page.locator("#space option[value=loft]")).to_have_count(1)
-    await good(await node.patch(f"{HQ}/seats/A1", {"kind": "desk"}, admin))
+    await expect_ok(await node.patch(f"{HQ}/seats/A1", {"kind": "desk"}, admin))
     await expect(tab).to_have_count(0)
 
 
 async def test_front_desk_shows_renamed_seat(node, open_page):
-    page = await desk(node, open_page)
-    await good(await node.patch(f"{HQ}/seats/A1", {"label": "Window"}, await node.admin()))
+    page = await open_desk(node, open_page)
+    await expect_ok(await node.patch(f"{HQ}/seats/A1", {"label": "Window"}, await node.admin()))
     await expect(page.locator(".desk-row[aria-label=Window]")).to_be_visible()
 
 
 async def test_selected_desk_follows_passes_and_limits(node, open_page):
     admin, alice_id = await node.admin(), await id_of(node, await node.user())
-    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
+    await expect_ok(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
     await set_hours(page, "10:00", "12:00")
     await tile(page, "A1").click()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from tests.api.conftest import Node
-from tests.api.support.who_is_in import show_to
+from tests.api.support.accounts import show_to
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, own_screen

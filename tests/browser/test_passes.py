@@ -5,35 +5,34 @@ from __future__ import annotations
 import re
 
 from tests.api.conftest import Node
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import HQ
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, open_day, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page
-from tests.browser.support.desk_plans import desk, submit
-from tests.browser.support.passes import require_passes
-
-__all__ = ["page"]
+from tests.browser.support.dialogs import submit_dialog
+from tests.browser.support.front_desk import open_desk
+from tests.browser.support.navigation import open_admin_view
+from tests.browser.support.offices import require_passes
 
 
 async def test_staff_grants_corrects_and_exports_passes(node: Node, open_page: OpenPage) -> None:
     await node.user()
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await page.get_by_role("link", name="Passes").click()
     await page.get_by_role("button", name="Grant passes").click()
     await page.locator("dialog [name=who]").fill("alice")
     await page.locator("dialog [name=amount]").fill("10")
     await page.locator("dialog [name=valid_until]").fill("2027-03-31")
     await assert_accessible(page)
-    await submit(page)
+    await submit_dialog(page)
     await page.get_by_role("button", name="Correct: alice").click()
     await page.locator("dialog [name=amount]").fill("1")
     await page.locator("dialog [name=reason]").fill("Came without a booking")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("[data-balance]")).to_contain_text("9 desk days")
     await expect(page.locator("[data-balance]")).to_contain_text("For dates until")
     await expect(page.locator("[data-line=corrected]")).to_contain_text("Came without a booking")
@@ -45,7 +44,7 @@ async def test_staff_grants_corrects_and_exports_passes(node: Node, open_page: O
 
 async def test_member_sees_pass_cost_balance_and_ledger(node: Node, open_page: OpenPage) -> None:
     admin, alice_id = await node.admin(), await id_of(node, await node.user())
-    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
+    await expect_ok(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
     await called(node, admin, "/api/v1/admin/passes", {"user_id": alice_id, "unit": "day", "amount": 1})
     page = await own_screen(node, open_page, "mine", device="phone")
     await open_day(page, "hq", MONDAY)
@@ -66,7 +65,7 @@ async def test_member_sees_pass_cost_balance_and_ledger(node: Node, open_page: O
 async def test_front_desk_shows_pass_cost_for_selected_member(node: Node, open_page: OpenPage) -> None:
     await require_passes(node, 2)
     await node.user("bob")
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await page.get_by_role("button", name="New booking").click()
     await page.locator("dialog [name=who]").fill("alice")
     await expect(page.locator("[data-cost]")).to_have_text("Costs 1 desk day. Balance: 2 desk days.")
@@ -104,13 +103,13 @@ async def test_extend_dialog_states_its_cost(node: Node, open_page: OpenPage) ->
 
 async def test_admin_requires_passes_and_imports_balances(node: Node, page) -> None:
     alice = await node.user()
-    await show(page, "space?id=hq&tab=rules")
+    await open_admin_view(page, "space?id=hq&tab=rules")
     await page.locator("[data-rule=passes_required]").get_by_role("switch").check()
     await page.get_by_role("button", name="Save", exact=True).click()
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
-    policy = (await good(await node.get("/api/v1/spaces/hq")))["policy"]
+    policy = (await expect_ok(await node.get("/api/v1/spaces/hq")))["policy"]
     assert policy["passes_required"] and policy["one_seat_at_a_time"]
-    await show(page, "tables")
+    await open_admin_view(page, "tables")
     form = page.locator(".table-import")
     await form.locator("[name=what]").select_option("passes")
     table = {"name": "a.csv", "mimeType": "text/csv", "buffer": b"login;amount\nalice;10\n"}
@@ -120,29 +119,29 @@ async def test_admin_requires_passes_and_imports_balances(node: Node, page) -> N
     await form.get_by_role("button", name="Import", exact=True).click()
     await expect(form).to_contain_text("Imported.")
     assert [
-        each["balance"] for each in (await good(await node.get("/api/v1/me/passes", alice)))["balances"]
+        each["balance"] for each in (await expect_ok(await node.get("/api/v1/me/passes", alice)))["balances"]
     ] == [10]
 
 
 async def test_group_books_without_prepaid_passes_only_if_exemption_is_switched_on(node: Node, page) -> None:
     admin = await node.admin()
     await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
-    await good(
+    await expect_ok(
         await node.patch(HQ, {"group_policies": [{"group": "team", "policy": {"horizon_days": 60}}]}, admin)
     )
-    await show(page, "space?id=hq&tab=rules")
+    await open_admin_view(page, "space?id=hq&tab=rules")
     save = page.get_by_role("button", name="Save", exact=True)
     await page.get_by_role("switch", name="Require a pass").check()
     old_save = await save.element_handle()
     await save.click()
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
     await old_save.wait_for_element_state("hidden")  # The form is replaced after the toast appears.
-    assert (await good(await node.get(HQ, admin)))["warnings"] == []
+    assert (await expect_ok(await node.get(HQ, admin)))["warnings"] == []
     await page.get_by_role("button", name="Edit: Team").click()
     waiver = page.get_by_role("switch", name="Books without passes")
     await expect(waiver).not_to_be_checked()
     await waiver.check()
-    await submit(page)
+    await submit_dialog(page)
     await save.click()
     await expect(page.locator("[data-exempt]")).to_have_text("Booking without passes: Group “Team”.")
     await page.evaluate("location.hash = '#/desk/passes'")
@@ -152,7 +151,7 @@ async def test_group_books_without_prepaid_passes_only_if_exemption_is_switched_
 async def test_converting_desk_to_room_first_warns_about_its_fixed_desk_assignment(node: Node, page) -> None:
     fixed = {"seat_id": "A1", "user_id": await id_of(node, await node.user()), "from": TUESDAY}
     await called(node, await node.admin(), "/api/v1/spaces/hq/assignments", fixed)
-    await show(page, "space?id=hq&tab=seats")
+    await open_admin_view(page, "space?id=hq&tab=seats")
     await page.get_by_role("button", name=re.compile("^Edit: .*A1")).click()
     await page.locator("dialog [name=kind]").select_option("room")
     await page.locator("dialog [name=capacity]").fill("4")
@@ -169,14 +168,14 @@ async def test_granting_prepaid_passes_to_group_updates_open_booking_screen(
     admin, alice_id = await node.admin(), await id_of(node, await node.user())
     await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
     await node.post("/api/v1/admin/groups/team/members", {"add": [alice_id]}, admin)
-    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
+    await expect_ok(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
     page = await own_screen(node, open_page, "mine", device="phone")
     await open_day(page, "hq", MONDAY)
     await expect(page.locator(".book-count")).to_have_text("4 of 4 desks free · you need a pass")
     await called(node, admin, "/api/v1/admin/passes", {"group_id": "team", "unit": "day", "amount": 1})
     await expect(page.locator(".book-count")).to_have_text("4 of 4 desks free")
     await expect(tile(page, "A1")).to_have_attribute("data-state", "free")
-    await good(await node.patch(HQ, {"policy": {"passes_required": False}}, admin))
+    await expect_ok(await node.patch(HQ, {"policy": {"passes_required": False}}, admin))
     await page.evaluate("location.hash = '#/mine'")
     await expect(page.get_by_role("link", name="My passes")).to_be_visible()
 

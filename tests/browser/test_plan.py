@@ -7,15 +7,13 @@ from base64 import b64encode
 import pytest
 
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES
-from tests.api.support.pictures import png
+from tests.api.support.files import large_png, png
+from tests.api.support.paths import ADMIN_SPACES
 from tests.browser.assertions import expect
 from tests.browser.owners import TUESDAY, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page
-from tests.browser.support.plan import SPACES, office, scan
-
-__all__ = ["page"]
+from tests.browser.support.navigation import open_admin_view
+from tests.browser.support.offices import create_plan_space
 
 SCRIPTED = b"""<svg xmlns="http://www.w3.org/2000/svg" width="800" height="400" onload="document.title = 'pwned'">
 <script>document.title = "pwned"</script><path d="M400 0v300" stroke="#333" stroke-width="8"/></svg>"""
@@ -71,11 +69,11 @@ async def middle(locator):
 
 
 async def test_forty_desks_are_placed_on_drawing_and_saved_together(node, page):
-    await office(node, [f"Desk {number}" for number in range(1, 41)] + ["Meeting room"])
+    await create_plan_space(node, [f"Desk {number}" for number in range(1, 41)] + ["Meeting room"])
     await page.set_viewport_size({"width": 1280, "height": 1100})
-    await show(page, "space?id=plan&tab=plan")
+    await open_admin_view(page, "space?id=plan&tab=plan")
     await page.locator("[name=picture]").set_input_files(
-        {"name": "a.png", "mimeType": "image/png", "buffer": scan()}
+        {"name": "a.png", "mimeType": "image/png", "buffer": large_png()}
     )
     image = page.locator(".admin-paper image[href]")
     await expect(image).to_be_visible()
@@ -114,8 +112,8 @@ async def test_forty_desks_are_placed_on_drawing_and_saved_together(node, page):
 
 
 async def test_plan_editor_works_by_keyboard(node, page):
-    await office(node, ["Desk 1", "Desk 2"])
-    await show(page, "space?id=plan&tab=plan")
+    await create_plan_space(node, ["Desk 1", "Desk 2"])
+    await open_admin_view(page, "space?id=plan&tab=plan")
     await page.get_by_role("button", name="Add floor").click()
     await page.locator("dialog [name=floor]").fill("Attic")
     await page.keyboard.press("Enter")
@@ -144,8 +142,8 @@ async def test_plan_editor_works_by_keyboard(node, page):
 
 @pytest.mark.nightly
 async def test_uploaded_svg_is_rasterised_without_running_scripts(node, page):
-    await office(node, ["Desk 1"])
-    await show(page, "space?id=plan&tab=plan")
+    await create_plan_space(node, ["Desk 1"])
+    await open_admin_view(page, "space?id=plan&tab=plan")
     file = page.locator("[name=picture]")
     await file.set_input_files({"name": "a.png", "mimeType": "image/png", "buffer": b"text"})
     await expect(page.locator(".toast")).to_contain_text("can’t be opened")
@@ -160,9 +158,9 @@ async def test_uploaded_svg_is_rasterised_without_running_scripts(node, page):
 async def test_floor_plan_without_stored_desk_sizes_keeps_layout_and_coordinates(node, page, step):
     """A desk with no stored size fills 84 % of a grid cell. The cell's width is the smallest distance between two desks."""
     cells = [(1, 1), (2, 1), (5, 3)]
-    admin = await office(node, "ABC", [{"x": x * step, "y": y * step} for x, y in cells])
+    admin = await create_plan_space(node, "ABC", [{"x": x * step, "y": y * step} for x, y in cells])
     picture = {"content": b64encode(png(20, 10)).decode(), "units": 10 * step}
-    assert (await node.put(f"{SPACES}/plan/picture", picture, admin)).status == 204
+    assert (await node.put(f"{ADMIN_SPACES}/plan/picture", picture, admin)).status == 204
     expected = [length / 10 for x, y in cells for length in (x + 0.08, y + 0.08, 0.84, 0.84)]
 
     async def members_see():
@@ -171,7 +169,7 @@ async def test_floor_plan_without_stored_desk_sizes_keeps_layout_and_coordinates
         return await page.evaluate(ON_THE_DRAWING)
 
     assert await members_see() == pytest.approx(expected, abs=0.001)
-    await show(page, "space?id=plan&tab=plan")
+    await open_admin_view(page, "space?id=plan&tab=plan")
     await page.locator("[data-seat=D2]").press("Shift+ArrowRight")
     await save(page)
     seats = (await stored(node))["seats"]
@@ -194,7 +192,7 @@ async def test_plan_on_phone_fits_screen_shows_full_labels_and_zooms(node, open_
         {"width": 160, "height": 60, "turn": 90},
         {"turn": 30},
     ]
-    admin = await office(
+    admin = await create_plan_space(
         node, labels, [{"x": [0, 1, 4, 8, 20][at], "y": at, **each} for at, each in enumerate(shapes)]
     )
     page = await own_screen(node, open_page, f"book?space=plan&date={TUESDAY}", device="phone")
@@ -228,7 +226,7 @@ async def test_plan_on_phone_fits_screen_shows_full_labels_and_zooms(node, open_
 async def test_zone_keeps_its_colour_in_every_language(node, page):
     # In Russian, "Rooms" sorts before "Quiet room".
     zones = [{"x": 0, "y": 0, "zone": "Quiet room"}, {"x": 2, "y": 0, "zone": "Rooms"}]
-    admin = await office(node, ["A", "B"], zones)
+    admin = await create_plan_space(node, ["A", "B"], zones)
     assert (await node.post("/api/v1/admin/groups", {"id": "sample", "name": "Sample people"}, admin)).ok
     node.replica.cluster = "demo"
     await page.evaluate("(hash) => { location.hash = hash; }", f"#/book?space=plan&date={TUESDAY}")
@@ -240,7 +238,7 @@ async def test_zone_keeps_its_colour_in_every_language(node, page):
 
 
 async def test_demo_sample_labels_are_translated(node, page):
-    admin = await office(node, ["Boardroom"], [{"x": 0, "y": 0, "zone": "Quiet room"}])
+    admin = await create_plan_space(node, ["Boardroom"], [{"x": 0, "y": 0, "zone": "Quiet room"}])
     assert (
         await node.post("/api/v1/admin/groups", {"id": "sample", "name": "Sample people"}, admin)
     ).status == 201
@@ -251,7 +249,7 @@ async def test_demo_sample_labels_are_translated(node, page):
     await page.reload()
     await expect(page.locator(".book-zones")).to_have_text("Тихая комната")
     await expect(page.locator(".book-desk > g")).to_have_text("Конференц-зал")
-    await show(page, "space?id=plan&tab=plan")
+    await open_admin_view(page, "space?id=plan&tab=plan")
     await page.locator("[data-seat=D1]").press("Control+d")
     await page.locator(".plan-top .main").click()
     await expect(page.locator(".plan-top .main")).to_have_attribute("aria-disabled", "true")

@@ -10,7 +10,7 @@ from tests.browser.booking import bar, stage, start_chip, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import SUNDAY, TUESDAY, called, own_screen
 from tests.browser.pages import skip_random_delays
-from tests.browser.support.responsive_layout import at_home
+from tests.browser.support.navigation import open_book_as_visitor
 
 WINDOWS = {"desktop": (1280, 800), "phone": (390, 844)}
 # After a zoom, the plan pauses and then adds a few desks in each frame.
@@ -96,7 +96,7 @@ async def test_live_update_mutates_only_affected_desk(
 ) -> None:
     await add_office(node, 1000, plan=plan)
     bob = await node.user("bob")
-    page = await at_home(node, open_page, "hub", TUESDAY, device=device)
+    page = await open_book_as_visitor(node, open_page, "hub", TUESDAY, device=device)
     await skip_random_delays(page)
     # She picks a desk that Bob leaves free, because a suggestion would move on with each of his bookings.
     await page.evaluate("location.hash += '&desk=hub/D3'")
@@ -121,7 +121,7 @@ async def test_live_update_mutates_only_affected_desk(
 
 async def test_showing_more_desks_reuses_existing_dom_elements(node: Node, open_page: OpenPage) -> None:
     await add_office(node, 1000, plan=True)
-    page = await at_home(node, open_page, "hub", TUESDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hub", TUESDAY, device="phone")
     await page.get_by_role("button", name="List").tap()
     tiles = page.locator(".book-tile")
     await expect(tiles).to_have_count(40)
@@ -147,7 +147,7 @@ async def test_desk_list_beside_plan_works_by_keyboard(node: Node, open_page: Op
 
 async def test_large_plan_shows_desk_labels_only_when_zoomed_in(node: Node, open_page: OpenPage) -> None:
     await add_office(node, 1000, plan=True)
-    page = await at_home(node, open_page, "hub", TUESDAY)
+    page = await open_book_as_visitor(node, open_page, "hub", TUESDAY)
     desks = page.locator(".book-desk")
     await expect(page.locator(".book-overview .free")).to_be_visible()
     await expect(desks).to_have_count(0)

@@ -8,7 +8,7 @@ from tests.browser.booking import bar, cell, start_chip, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, row_action
-from tests.browser.support.responsive_layout import at_home
+from tests.browser.support.navigation import open_book_as_visitor
 
 SEATS = 300
 SHOWN_AT_FIRST = 40
@@ -32,7 +32,7 @@ async def test_large_space_on_phone_lists_free_seats_first(node: Node, open_page
     alice = await node.user("alice")
     body = {"space_id": "hall", "seat_id": "S001", "starts_at": f"{TUESDAY}T09:00:00+03:00"}
     await called(node, alice, "/api/v1/bookings", body)
-    page = await at_home(node, open_page, "hall", TUESDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hall", TUESDAY, device="phone")
     rows = page.locator(".book-tile")
     await expect(rows.first).to_contain_text("S002")
     assert await page.evaluate("document.scrollingElement.scrollHeight") <= MAX_HEIGHT
@@ -58,7 +58,7 @@ async def test_large_space_on_phone_lists_free_seats_first(node: Node, open_page
 async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page: OpenPage) -> None:
     """Script, style and layout work is measured in thread CPU time, so other processes do not affect it. The best of three taps counts."""
     await called(node, await node.admin(), "/api/v1/admin/spaces", LARGE)
-    page = await at_home(node, open_page, "hall", TUESDAY, device="phone", cold=True)
+    page = await open_book_as_visitor(node, open_page, "hall", TUESDAY, device="phone", cold=True)
     assert await page.locator("*").count() <= MAX_ELEMENTS
     devtools = await page.context.new_cdp_session(page)
     await devtools.send("Performance.enable", {"timeDomain": "threadTicks"})
@@ -81,7 +81,7 @@ async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page:
 
 async def test_cell_states_are_distinguishable_in_forced_colors_mode(node: Node, open_page: OpenPage) -> None:
     """Forced colours remove backgrounds and shadows, so free cells need a border and the selection needs a distinct colour."""
-    page = await at_home(node, open_page, "hq", TUESDAY, forced_colors="active")
+    page = await open_book_as_visitor(node, open_page, "hq", TUESDAY, forced_colors="active")
     free = cell(page, "Desk A1, 10:00")
     await expect(free).to_have_css("border-top-style", "solid")
     ground = "(cell) => getComputedStyle(cell).backgroundColor"
@@ -93,7 +93,7 @@ async def test_cell_states_are_distinguishable_in_forced_colors_mode(node: Node,
 
 async def test_selected_desk_stays_visible_at_400_percent_zoom(node: Node, open_page: OpenPage) -> None:
     """At 400 % zoom, a 1280 × 1024 window is 320 × 256 CSS pixels. The header, tabs and booking bar must cover at most half of it."""
-    page = await at_home(node, open_page, "hq", TUESDAY)
+    page = await open_book_as_visitor(node, open_page, "hq", TUESDAY)
     await page.set_viewport_size({"width": 320, "height": 256})
     await assert_no_sideways_scroll(page)
     chosen = tile(page, "B1")
@@ -116,7 +116,9 @@ async def test_selected_desk_stays_visible_at_400_percent_zoom(node: Node, open_
 async def test_book_has_its_button_and_separate_start_times_at_200_percent_text(
     node: Node, open_page: OpenPage
 ) -> None:
-    page = await at_home(node, open_page, "hq", TUESDAY, device="phone", language="ru", cold=True)
+    page = await open_book_as_visitor(
+        node, open_page, "hq", TUESDAY, device="phone", language="ru", cold=True
+    )
     devtools = await page.context.new_cdp_session(page)
     await devtools.send("Page.setFontSizes", {"fontSizes": {"standard": 32}})
     await page.reload()
@@ -141,7 +143,7 @@ async def test_phone_tabs_fit_in_bottom_bar(node: Node, open_page: OpenPage) -> 
     await node.register("alice")
     room = {"kind": "room", "capacity": 4}
     assert (await node.patch("/api/v1/admin/spaces/hq/seats/B1", room, await node.admin())).ok
-    page = await at_home(node, open_page, "hq", TUESDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hq", TUESDAY, device="phone")
     await expect(page.locator("#nav")).to_be_hidden()
     await log_in(page, "alice", PASSWORD)
     tabs = page.locator("#nav a:visible")
@@ -166,7 +168,7 @@ async def test_phone_tabs_fit_in_bottom_bar(node: Node, open_page: OpenPage) -> 
 async def test_long_seat_name_is_not_clipped(node: Node, open_page: OpenPage) -> None:
     seat = {"id": "S1", "label": "Standing desk by the north window"}
     await called(node, await node.admin(), "/api/v1/admin/spaces", {**LARGE, "seats": [seat]})
-    page = await at_home(node, open_page, "hall", TUESDAY)
+    page = await open_book_as_visitor(node, open_page, "hall", TUESDAY)
     name = page.get_by_role("rowheader").get_by_text(seat["label"])
     await expect(name).to_be_visible()
     assert await name.evaluate("name => name.scrollWidth <= name.parentNode.clientWidth")
@@ -178,7 +180,7 @@ async def test_filters_start_collapsed_and_show_active_count(node: Node, open_pa
         assert (
             await node.patch(f"/api/v1/admin/spaces/hq/seats/{seat}", {"attributes": [attribute]}, admin)
         ).ok
-    page = await at_home(node, open_page, "hq", TUESDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "hq", TUESDAY, device="phone")
     fold, boxes = page.get_by_role("button", name="Filters"), page.get_by_role("checkbox")
     await expect(fold).to_have_attribute("aria-expanded", "false")
     await expect(boxes).to_have_count(0)

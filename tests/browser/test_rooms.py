@@ -5,9 +5,9 @@ from datetime import date, timedelta
 import pytest
 
 from tests.api.conftest import PASSWORD
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import BOOKINGS
-from tests.api.support.rooms import Office
+from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.responses import expect_ok
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, set_hours, show_timeline, start_chip, tile
 from tests.browser.owners import MONDAY, own_screen, set_clock
@@ -16,14 +16,15 @@ from tests.browser.pages import (
     goto_as,
     row_action,
 )
-from tests.browser.support.desk_plans import submit
-from tests.browser.support.rooms import invite, look, repeat
+from tests.browser.support.dialogs import submit_dialog
+from tests.browser.support.navigation import assert_usable
+from tests.browser.support.rooms import invite, set_repeat
 
 
 async def draw_plan(node, office):
     """Put the seats on a floor plan, which is the only place where Book shows rooms."""
     for x, seat in enumerate(("A1", "A2", "A3", "B1")):
-        await good(await node.patch(f"{HQ}/seats/{seat}", {"x": x, "y": 0}, office.admin))
+        await expect_ok(await node.patch(f"{HQ}/seats/{seat}", {"x": x, "y": 0}, office.admin))
 
 
 def on_plan(page, seat):
@@ -34,7 +35,7 @@ def on_plan(page, seat):
     ("language", "device"), [("ru", "phone"), pytest.param("en", "desktop", marks=pytest.mark.nightly)]
 )
 async def test_meeting_is_booked_from_search_and_declined_by_attendee(node, open_page, language, device):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     page = await own_screen(node, open_page, "rooms", language=language, device=device)
     await expect(page.locator("[data-room]")).to_have_count(2)
     await page.locator(".date-picker [type=date]").fill(MONDAY)
@@ -42,23 +43,23 @@ async def test_meeting_is_booked_from_search_and_declined_by_attendee(node, open
     await page.locator("[name=people]").fill("6")
     await page.locator("[name=people]").blur()
     await expect(page.locator("[data-room]")).to_have_count(1)
-    await look(page)
+    await assert_usable(page)
     await page.locator("[data-room=B1] button").click()
     await page.locator("dialog [name=subject]").fill("Budget")
     await invite(page, "bob", "member")
     await page.locator("dialog [name=attendee]").fill("Vera")
     # A hint explains why no colleague is suggested.
     await expect(page.locator(".rooms-offers small")).to_be_visible()
-    await submit(page)
+    await submit_dialog(page)
     # The form rejects a name that was typed but not added.
     await expect(page.locator("dialog [role=alert]")).to_contain_text("Vera")
     await invite(page, "Vera <vera@example.org>", "guest")
-    await look(page)
-    await submit(page)
+    await assert_usable(page)
+    await submit_dialog(page)
     await expect(page.locator("td[data-state=mine]")).to_have_text("Budget")
     await page.evaluate("location.hash = '#/mine'")
     await expect(page.locator("[data-booking]")).to_contain_text("bob, Vera")
-    await look(page)
+    await assert_usable(page)
     (made,) = (await office.get(BOOKINGS))["items"]
     assert (made["starts_at"][:16], made["attendees"][1]["email"]) == (f"{MONDAY}T14:00", "vera@example.org")
 
@@ -67,7 +68,7 @@ async def test_meeting_is_booked_from_search_and_declined_by_attendee(node, open
     await goto_as(other, page.url, "bob", PASSWORD)
     await expect(other.locator("[data-booking]")).to_contain_text("Budget")
     await expect(other.locator("[data-act=cancel]")).to_have_count(0)
-    await look(other)
+    await assert_usable(other)
     await other.locator("[data-act=decline]").click()
     await other.locator("dialog footer .danger").click()
     await expect(other.locator("[data-booking]")).to_have_count(0)
@@ -77,7 +78,7 @@ async def test_meeting_is_booked_from_search_and_declined_by_attendee(node, open
 
 
 async def test_weekly_meeting_reports_skipped_taken_date(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     second = date.fromisoformat(MONDAY) + timedelta(7)
     await office.book("A1", token=office.admin, starts_at=f"{second}T14:00:00+03:00")
     page = await own_screen(node, open_page, "rooms", language="en", device="phone")
@@ -86,22 +87,22 @@ async def test_weekly_meeting_reports_skipped_taken_date(node, open_page):
     await expect(page.locator("[data-room=A1]")).to_contain_text("14:00")
     await page.locator("[data-room=A1] button").click()
     await invite(page, "bob", "member")
-    await repeat(page, 4)
-    await submit(page)
+    await set_repeat(page, 4)
+    await submit_dialog(page)
     await accept_dates(page)
     await expect(page.locator(".toast")).to_contain_text("3 of 4")
     assert len((await office.get(BOOKINGS, office.bob))["items"]) == 3
 
 
 async def test_weekly_meeting_reports_dates_beyond_booking_horizon(node, open_page):
-    office = await Office().open(node)
-    await good(await node.patch(HQ, {"room_policy": {"horizon_days": 60}}, office.admin))
+    office = await RoomOffice().open(node)
+    await expect_ok(await node.patch(HQ, {"room_policy": {"horizon_days": 60}}, office.admin))
     page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
     await start_chip(page, "14:00").check()
     await expect(page.locator("[data-room=A1]")).to_contain_text("14:00")
     await page.locator("[data-room=A1] button").click()
-    await repeat(page, 12)
-    await submit(page)
+    await set_repeat(page, 12)
+    await submit_dialog(page)
     await expect(page.locator(".series-dates")).to_contain_text("that far ahead")
 
 
@@ -110,7 +111,7 @@ async def test_weekly_meeting_reports_dates_beyond_booking_horizon(node, open_pa
     [("deputy", "FREQ=WEEKLY;INTERVAL=2", {14}), ("admin", "FREQ=MONTHLY", {30, 31})],
 )
 async def test_titled_series_is_booked_for_another_person(node, open_page, role, rule, days):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     if role == "deputy":
         assert (await node.put("/api/v1/me/deputies", {"logins": ["alice"]}, office.bob)).ok
     else:
@@ -125,9 +126,9 @@ async def test_titled_series_is_booked_for_another_person(node, open_page, role,
         await page.locator("dialog [name=who]").fill("bob")
         await expect(page.locator("dialog [name=person]")).to_be_checked()
     await page.locator("dialog [name=subject]").fill("Board")
-    await repeat(page, 2, rule)
-    await look(page)
-    await submit(page)
+    await set_repeat(page, 2, rule)
+    await assert_usable(page)
+    await submit_dialog(page)
     await accept_dates(page)
     await expect(page.locator(".toast")).to_contain_text("2 of 2")
     items = (await office.get(f"{BOOKINGS}?role=owner", office.bob))["items"]
@@ -136,7 +137,7 @@ async def test_titled_series_is_booked_for_another_person(node, open_page, role,
 
 
 async def test_booking_screen_lists_only_desks_and_books_rooms_from_the_plan(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     await office.set(policy={"one_seat_at_a_time": True})
     await draw_plan(node, office)
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
@@ -151,16 +152,16 @@ async def test_booking_screen_lists_only_desks_and_books_rooms_from_the_plan(nod
     await on_plan(page, "A1").click()
     await expect(page.locator("dialog")).to_contain_text("10:00–11:00")
     await expect(page.locator("dialog .time-choice")).to_have_count(0)
-    await look(page)
+    await assert_usable(page)
     await invite(page, "bob", "member")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("dialog[open]")).to_have_count(0)
     assert [each["seat_id"] for each in (await office.get(BOOKINGS, office.bob))["items"]] == ["A1"]
 
 
 async def test_admin_converts_seat_to_room_and_sets_room_rules(node, open_page):
     admin, alice = await node.admin(), await node.user()
-    alice_id = (await good(await node.get("/api/v1/me", alice)))["id"]
+    alice_id = (await expect_ok(await node.get("/api/v1/me", alice)))["id"]
     await node.post(f"/api/v1/admin/users/{alice_id}/promote", None, admin)
     page = await own_screen(node, open_page, "admin/space?id=hq")
     tab = page.get_by_role("link", name="Room rules")
@@ -168,24 +169,24 @@ async def test_admin_converts_seat_to_room_and_sets_room_rules(node, open_page):
     await expect(tab).to_be_hidden()
     await page.locator("dialog [name=kind]").select_option("room")
     await page.locator("dialog [name=capacity]").fill("10")
-    await look(page)
-    await submit(page)
+    await assert_usable(page)
+    await submit_dialog(page)
     await expect(page.locator("[data-seat=B1]")).to_contain_text("10")
     await tab.click()
     for rule in ("room_gap_minutes", "longest_minutes"):
         await page.locator(f"[data-rule={rule}] [role=switch]").check()
-    await look(page)
+    await assert_usable(page)
     async with page.expect_response(
         lambda answer: answer.request.method == "PATCH" and "dry_run" not in answer.url
     ):
         await page.locator("main form button.main").click()
-    space = await good(await node.get("/api/v1/spaces/hq"))
+    space = await expect_ok(await node.get("/api/v1/spaces/hq"))
     assert (space["room_gap_minutes"], space["room_policy"]["longest_minutes"]) == (15, 480)
     assert space["policy"]["longest_minutes"] is None
 
 
 async def test_buffer_between_meetings_blocks_adjacent_slots_except_when_moving_that_meeting(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     await office.set(room_gap_minutes=15)
     await draw_plan(node, office)
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
@@ -208,9 +209,9 @@ async def test_buffer_between_meetings_blocks_adjacent_slots_except_when_moving_
 
 
 async def test_taken_room_on_the_plan_leads_to_the_rooms_at_her_hours(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     taken = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{MONDAY}T10:00:00+03:00"}
-    await good(await node.post(BOOKINGS, taken, office.bob), 201)
+    await expect_ok(await node.post(BOOKINGS, taken, office.bob), 201)
     await draw_plan(node, office)
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone", language="en")
     await set_hours(page, "10:00", "11:00")
@@ -218,21 +219,21 @@ async def test_taken_room_on_the_plan_leads_to_the_rooms_at_her_hours(node, open
     await expect(page.get_by_role("button", name="Wait for")).to_have_text("Wait for this room")
     await page.locator("[data-room=B1] button").click()
     await page.locator("dialog [name=subject]").fill("Budget")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("dialog[open]")).to_have_count(0)
     (booking,) = (await office.get(BOOKINGS, office.alice))["items"]
     assert (booking["subject"], booking["seat_id"], booking["starts_at"][11:16]) == ("Budget", "B1", "10:00")
 
 
 async def test_room_chosen_while_the_whole_day_is_selected_leads_to_the_rooms_for_one_hour(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     await draw_plan(node, office)
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone", language="en")
     await page.get_by_role("radio", name="Whole day").check()
     await on_plan(page, "A1").click()
     await page.locator("[data-room=A1] button").click()
     await page.locator("dialog [name=subject]").fill("Budget")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("dialog[open]")).to_have_count(0)
     (booking,) = (await office.get(BOOKINGS, office.alice))["items"]
     assert (booking["subject"], booking["starts_at"][11:16], booking["ends_at"][11:16]) == (
@@ -243,7 +244,7 @@ async def test_room_chosen_while_the_whole_day_is_selected_leads_to_the_rooms_fo
 
 
 async def test_member_waits_for_a_taken_room(node, open_page):
-    office = await Office().open(node)
+    office = await RoomOffice().open(node)
     await office.book("A1", token=office.bob, starts_at=f"{MONDAY}T10:00:00+03:00")
     page = await own_screen(node, open_page, f"rooms?date={MONDAY}", device="phone")
     await page.get_by_role("radio", name="10:00 1 free").check()

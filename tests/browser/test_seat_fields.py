@@ -11,10 +11,7 @@ from tests.browser.booking import bar
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, row_action
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page
-
-__all__ = ["page"]
+from tests.browser.support.navigation import open_admin_view
 
 HQ = "/api/v1/admin/spaces/hq"
 WORDS = {
@@ -73,7 +70,7 @@ async def test_seats_are_filtered_by_property_and_booking_gets_notes(
 
 async def test_admin_defines_and_sets_seat_property_by_keyboard(node: Node, page: Page) -> None:
     await called(node, await node.admin(), f"{HQ}/seats", {"id": "N1"})
-    await show(page, "space?id=hq&tab=seats")
+    await open_admin_view(page, "space?id=hq&tab=seats")
     await page.get_by_role("button", name="Edit properties").press("Enter")
     form = page.locator("dialog form")
     await form.get_by_role("button", name="Add").press("Enter")

@@ -10,10 +10,7 @@ from tests.api.conftest import PASSWORD, Node
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page
-
-__all__ = ["page"]
+from tests.browser.support.navigation import open_admin_view
 
 
 async def test_reporting_suspicious_login_ends_session_and_appears_in_admin_log(
@@ -28,7 +25,7 @@ async def test_reporting_suspicious_login_ends_session_and_appears_in_admin_log(
     await page.get_by_role("dialog").get_by_role("button", name="This wasn’t me").click()
     await expect(page.locator("[data-session]")).to_have_count(1)
     assert (await node.get("/api/v1/me", thief)).status == 401
-    await show(page, "security")
+    await open_admin_view(page, "security")
     await page.locator(".filters select").select_option("not-me")
     await page.locator(".filters button").click()
     await expect(page.locator(".security-log li")).to_have_count(1)
@@ -42,7 +39,7 @@ async def test_reporting_suspicious_login_ends_session_and_appears_in_admin_log(
 async def test_registration_solves_proof_of_work_and_admin_deletes_account(
     node: Node, page: Page, open_page: OpenPage
 ) -> None:
-    await show(page, "registration")
+    await open_admin_view(page, "registration")
     await page.get_by_text("Spam protection").click()
     await page.get_by_label("Bot protection").fill("12")
     await page.get_by_role("button", name="Save").click()
@@ -56,7 +53,7 @@ async def test_registration_solves_proof_of_work_and_admin_deletes_account(
     await guest.get_by_role("button", name="Register").click()
     await expect(guest.locator("#account")).to_be_visible()
     await guest.close()
-    await show(page, f"people?id={node.replica.state.accounts.users_by_login['bobby']}")
+    await open_admin_view(page, f"people?id={node.replica.state.accounts.users_by_login['bobby']}")
     await page.get_by_role("button", name="Delete account").click()
     await page.get_by_role("button", name="Delete permanently").click()
     await page.wait_for_url("**/admin/people")

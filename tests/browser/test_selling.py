@@ -4,30 +4,28 @@ import re
 
 import openpyxl
 
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import HQ
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page
-from tests.browser.support.desk import act, row
-from tests.browser.support.desk_plans import desk, places, submit
-from tests.browser.support.passes import require_passes
-
-__all__ = ["page"]
+from tests.browser.support.dialogs import submit_dialog
+from tests.browser.support.front_desk import act_on_booking, booked_seats, booking_row, open_desk
+from tests.browser.support.navigation import open_admin_view
+from tests.browser.support.offices import require_passes
 
 
 async def sell_hours(node):
     """Make the space charge desks by the hour, and return the token of Alice, who has no passes."""
     body = {"policy": {"passes_required": True, "desks_by_hour": True}, "contact": "<i>Room 1"}
-    await good(await node.patch(HQ, body, await node.admin()))
+    await expect_ok(await node.patch(HQ, body, await node.admin()))
     return await node.user()
 
 
 async def sale_to_alice(node, open_page):
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await page.get_by_role("button", name="New booking").click()
     await page.locator("dialog [name=who]").fill("alice")
     await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
@@ -35,7 +33,7 @@ async def sale_to_alice(node, open_page):
 
 
 async def balance_of(node, token):
-    (balance,) = (await good(await node.get("/api/v1/me/passes", token)))["balances"]
+    (balance,) = (await expect_ok(await node.get("/api/v1/me/passes", token)))["balances"]
     return balance["granted"], balance["balance"], balance["plan"] and balance["plan"]["amount"]
 
 
@@ -46,11 +44,11 @@ async def test_front_desk_sells_a_plan_and_books_in_one_dialog(node, open_page):
     await expect(amount).to_have_value("1")
     await assert_accessible(page)
     await amount.fill("0.5")
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("dialog")).to_contain_text("Sell at least")
     await amount.fill("40")
     await page.locator("dialog [name=monthly]").check()
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("#toasts")).to_contain_text("Sold to alice")
     assert await balance_of(node, alice) == (40, 39, 40)
 
@@ -66,14 +64,14 @@ async def test_pack_is_sold_once_although_the_first_desk_was_taken(node, open_pa
         await route.fallback()
 
     await page.route("**/api/v1/bookings", take_first, times=1)
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("[data-sold]")).to_contain_text("Sold to alice")
     await expect(page.locator("dialog")).to_contain_text("Someone else has just booked it")
     await page.locator("dialog [name=seat]").select_option("A2")
     await page.locator("dialog").get_by_role("button", name="Book", exact=True).click()
     await expect(page.locator("dialog")).to_have_count(0)
     assert await balance_of(node, alice) == (10, 9, None)
-    assert await places(node, alice) == [("A2", "confirmed")]
+    assert await booked_seats(node, alice) == [("A2", "confirmed")]
 
 
 async def test_nothing_is_sold_for_a_chosen_desk_that_is_taken_meanwhile(node, open_page):
@@ -90,7 +88,7 @@ async def test_nothing_is_sold_for_a_chosen_desk_that_goes_out_of_service_meanwh
     page = await sale_to_alice(node, open_page)
     await page.locator("dialog [name=seat]").select_option("A1")
     outage = {"starts_at": f"{MONDAY}T08:00:00+03:00", "ends_at": f"{MONDAY}T18:00:00+03:00"}
-    await good(await node.patch(f"{HQ}/seats/A1", {"outages": [outage]}, await node.admin()))
+    await expect_ok(await node.patch(f"{HQ}/seats/A1", {"outages": [outage]}, await node.admin()))
     await expect(page.get_by_role("button", name="Sell and book")).to_be_disabled()
 
 
@@ -100,7 +98,7 @@ async def test_second_plan_is_not_sold_and_the_offer_follows_the_balance(node, o
     await called(node, admin, "/api/v1/admin/passes", grant | {"repeat": "monthly"})
     page = await sale_to_alice(node, open_page)
     await page.locator("dialog [name=monthly]").check()
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("dialog")).to_contain_text("already has a monthly plan")
     await called(node, admin, "/api/v1/admin/passes", grant)
     await expect(page.locator(".desk-sale")).to_be_hidden()
@@ -118,7 +116,7 @@ async def test_plan_of_her_group_does_not_prevent_her_own(node, open_page):
     page = await sale_to_alice(node, open_page)
     await expect(page.locator("dialog [name=amount]")).to_have_value("0.5")
     await page.locator("dialog [name=monthly]").check()
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("#toasts")).to_contain_text("Sold to alice")
 
 
@@ -143,9 +141,9 @@ async def test_nothing_is_sold_for_a_slot_that_ended_while_the_dialog_was_open(n
     page = await sale_to_alice(node, open_page)
     node.replica.advance(2)
     await set_clock(page, node)
-    await submit(page)
+    await submit_dialog(page)
     await expect(page.locator("dialog")).to_contain_text("This time has already started")
-    assert (await good(await node.get("/api/v1/me/passes", alice)))["balances"] == []
+    assert (await expect_ok(await node.get("/api/v1/me/passes", alice)))["balances"] == []
 
 
 async def test_member_without_hours_reads_how_to_reach_the_front_desk(node, open_page):
@@ -159,12 +157,12 @@ async def test_member_without_hours_reads_how_to_reach_the_front_desk(node, open
 
 async def test_balance_follows_a_booking_and_months_end_lists_it(node, page, tmp_path):
     alice = await require_passes(node, 3)
-    await show(page, f"people?id={await id_of(node, alice)}")
+    await open_admin_view(page, f"people?id={await id_of(node, alice)}")
     await expect(page.locator(".person-passes")).to_contain_text("3 desk days")
     await booked(node, alice, "A1", MONDAY, 10, 2)
     await expect(page.locator(".person-passes")).to_contain_text("2 desk days")
 
-    await show(page, f"month?month={MONDAY[:7]}")
+    await open_admin_view(page, f"month?month={MONDAY[:7]}")
     await expect(page.locator("[data-row=member] > *")).to_have_text(
         ["alice", "2", "", "1 desk day", "", re.compile("Pack: 3 desk days")]
     )
@@ -184,31 +182,31 @@ async def test_front_desk_buttons_say_their_charge_before_they_act(node, open_pa
     await called(node, await node.admin(), "/api/v1/admin/passes", grant)
     await booked(node, alice, "A1", MONDAY, 10, 4)
     node.replica.set_clock(f"{MONDAY}T10:24:00+03:00")
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await page.locator(".desk-seats").get_by_role("button", name="alice").click()
     await expect(page.get_by_role("button", name="Cancel No charge")).to_be_visible()
     await page.get_by_role("button", name="No-show Charge: 4 h of desk time").click()
     await page.get_by_role("button", name="List", exact=True).click()
-    await act(page, "alice", "restore")
-    await expect(row(page, "alice")).to_have_attribute("data-state", "late")
-    await act(page, "alice", "here")
-    await expect(row(page, "alice")).to_have_attribute("data-state", "here")
-    await act(page, "alice", "left")
+    await act_on_booking(page, "alice", "restore")
+    await expect(booking_row(page, "alice")).to_have_attribute("data-state", "late")
+    await act_on_booking(page, "alice", "here")
+    await expect(booking_row(page, "alice")).to_have_attribute("data-state", "here")
+    await act_on_booking(page, "alice", "left")
     await expect(page.locator("dialog")).to_contain_text("Charge: 1 h of desk time")
     await page.locator("dialog .danger").click()
-    await expect(row(page, "alice")).to_have_attribute("data-state", "cancelled")
+    await expect(booking_row(page, "alice")).to_have_attribute("data-state", "cancelled")
     assert await balance_of(node, (await node.tokens("alice"))["access_token"]) == (10, 9, None)
 
 
 async def test_walk_in_is_no_free_guest_by_accident_and_can_register_to_buy(node, open_page):
     await sell_hours(node)
-    page = await desk(node, open_page, language="en")
+    page = await open_desk(node, open_page, language="en")
     await page.get_by_role("button", name="New booking").click()
     dialog = page.locator("dialog[open]")
     await dialog.locator("[name=who]").fill("Alice Petrova")
     await expect(dialog.get_by_role("radio", name="alice", exact=True)).not_to_be_checked()
     await dialog.locator("[name=who]").fill("Vera")
-    await submit(page)
+    await submit_dialog(page)
     await expect(dialog).to_contain_text("Choose a person from the list")
     await expect(dialog.get_by_text("A guest is not charged")).to_be_visible()
     await dialog.get_by_role("button", name="Register or invite").click()
@@ -220,7 +218,7 @@ async def test_walk_in_is_no_free_guest_by_accident_and_can_register_to_buy(node
 
 async def test_import_of_plain_hours_waits_for_their_unit(node, page):
     alice = await sell_hours(node)
-    await show(page, "import?what=passes")
+    await open_admin_view(page, "import?what=passes")
     table = {"name": "hours.csv", "mimeType": "text/csv", "buffer": b"login,Hours\nalice,10\n"}
     await page.locator("[name=file]").set_input_files(table)
     await expect(page.get_by_label("Which unit is it?")).to_have_value("")
@@ -255,7 +253,7 @@ async def test_invited_walk_in_and_the_front_desk_type_her_name_only_once(node, 
 
 
 async def test_saving_a_persons_limits_without_hourly_desks_warns(node, page):
-    await show(page, f"people?id={await id_of(node, await sell_hours(node))}")
+    await open_admin_view(page, f"people?id={await id_of(node, await sell_hours(node))}")
     await page.reload()
     await page.locator("li[data-space=hq] button").click()
     dialog = page.locator("dialog[open]")

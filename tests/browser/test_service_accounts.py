@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from tests.api.conftest import Node
-from tests.api.support.factors import ME, access_token, administrator
+from tests.api.support.accounts import create_admin_alice, scoped_token
+from tests.api.support.paths import ME
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen
@@ -43,8 +44,8 @@ async def test_admin_issues_service_account_token_and_rotates_signing_key(
 
 
 async def test_end_all_sessions_revokes_api_tokens_only_if_selected(node: Node, open_page: OpenPage) -> None:
-    other = await administrator(node)
-    program = await access_token(node, other, "admin:people")
+    other = await create_admin_alice(node)
+    program = await scoped_token(node, other, "admin:people")
     page = await own_screen(node, open_page, "admin/people")
     box = page.get_by_role("dialog")
     for tokens in (False, True):

@@ -1,7 +1,7 @@
 """Browser tests of the administrator's tools for testing single sign-on and email delivery."""
 
 from tests.api.identity_provider import CLIENT_SECRET, identity_provider
-from tests.api.support.mail_check import with_mail_server
+from tests.api.support.delivery import with_mail_server
 from tests.browser.assertions import expect
 from tests.browser.owners import own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

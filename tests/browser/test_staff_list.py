@@ -10,13 +10,13 @@ import yaml
 
 from deskraft.demo import SAMPLE
 from tests.api.conftest import PASSWORD
-from tests.api.support.personal_invitations import STAFF, import_people
-from tests.api.support.registration import sends_mail
+from tests.api.support.delivery import open_mail_sink
+from tests.api.support.invitations import STAFF, import_people
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
-from tests.browser.support.first_run import at_step, bootstrapped, managed_spaces, visit, visit_as_admin
+from tests.browser.support.first_run import expect_step, managed_spaces, new_cluster, visit, visit_as_admin
 
 MAX_ACTIONS = 35
 NAMES = ("Ada", "Boris", "Carla", "Dmitri", "Elena", "Farid", "Greta", "Hugo", "Ines", "Jonas")
@@ -41,7 +41,7 @@ async def empty_cluster(replica, tmp_path, node_port):
     document = yaml.safe_load(SAMPLE.read_text())
     document["bootstrap"]["spaces"] = []
     (tmp_path / "cluster.yml").write_text(yaml.safe_dump(document))
-    async with bootstrapped(replica, tmp_path / "cluster.yml", node_port) as node:
+    async with new_cluster(replica, tmp_path / "cluster.yml", node_port) as node:
         yield node
 
 
@@ -53,12 +53,12 @@ async def choose_file(page, text):
 
 async def next_step(page, name):
     await page.locator("#setup-next").click()
-    await at_step(page, name)
+    await expect_step(page, name)
 
 
 async def set_up_office(page):
     """Complete the setup wizard, import and invite ten people, and return the rows of the downloaded CSV of personal links."""
-    await at_step(page, "name")
+    await expect_step(page, "name")
     await page.locator("[name=name]").fill("Harbour Office")
     await next_step(page, "hours")
     await next_step(page, "desks")
@@ -137,7 +137,7 @@ async def test_office_setup_from_empty_cluster_takes_at_most_35_actions(empty_cl
 )
 async def test_people_screen_imports_staff_and_resends_invitation(empty_cluster, open_page, language, device):
     node = empty_cluster
-    await sends_mail(node)
+    await open_mail_sink(node)
     page = await visit_as_admin(node, open_page, "#/admin/people", language=language, device=device)
     await page.locator("[data-import=people]").first.click()
     await choose_file(page, STAFF)

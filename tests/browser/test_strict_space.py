@@ -2,14 +2,15 @@
 
 import pytest
 
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import id_of
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import HQ
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, repeat_until, set_hours, tile
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, place
 from tests.browser.pages import accept_dates, assert_accessible, row_action
-from tests.browser.support.passes import require_passes
-from tests.browser.support.strict_space import expect_move_without_undo, set_policy
+from tests.browser.support.navigation import expect_move_without_undo
+from tests.browser.support.offices import require_passes, set_policy
 
 DAY_MINUTES = 24 * 60
 
@@ -142,7 +143,7 @@ async def test_waitlist_states_its_cost(node, open_page, needs_pass):
 async def open_taken_room(node, open_page):
     """Open Rooms at a time when the space's only room is taken."""
     admin = await node.admin()
-    await good(await node.patch(f"{HQ}/seats/B1", {"kind": "room", "capacity": 4}, admin))
+    await expect_ok(await node.patch(f"{HQ}/seats/B1", {"kind": "room", "capacity": 4}, admin))
     await booked(node, admin, "B1", TUESDAY, 10)
     page = await own_screen(node, open_page, f"rooms?date={TUESDAY}&hours=10:00-11:00", device="phone")
     await expect(page.get_by_role("button", name="Wait for this room")).to_be_visible()

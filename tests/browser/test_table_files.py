@@ -12,14 +12,11 @@ import openpyxl
 from deskraft.api.core.spreadsheet import with_guards
 from tests.browser.assertions import expect
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.support.admin import show
-from tests.browser.support.admin_maintenance import page
-
-__all__ = ["page"]
+from tests.browser.support.navigation import open_admin_view
 
 
 async def test_import_preview_lets_user_correct_column_mapping_and_date_format(node, page):
-    await show(page, "tables")
+    await open_admin_view(page, "tables")
     form = page.locator(".table-import")
     await form.locator("[name=what]").select_option("bookings")
     await form.locator("[name=space]").select_option("hq")
@@ -50,7 +47,7 @@ async def test_import_preview_lets_user_correct_column_mapping_and_date_format(n
 
 
 async def test_import_preview_offers_to_separate_seats_with_one_name(node, page):
-    await show(page, "tables")
+    await open_admin_view(page, "tables")
     form = page.locator(".table-import")
     await form.locator("[name=what]").select_option("seats")
     await form.locator("[name=space]").select_option("hq")
@@ -64,7 +61,7 @@ async def test_import_preview_offers_to_separate_seats_with_one_name(node, page)
 
 
 async def test_import_preview_asks_about_ambiguous_rows_and_shows_warnings(node, page):
-    await show(page, "tables")
+    await open_admin_view(page, "tables")
     form = page.locator(".table-import")
     await form.locator("[name=what]").select_option("seats")
     await form.locator("[name=space]").select_option("hq")
@@ -111,7 +108,7 @@ async def test_large_history_import_shows_progress_and_resumes_after_stop(node, 
         return await execute(command, **terms)
 
     monkeypatch.setattr(node.replica, "execute", held)
-    await show(page, "tables")
+    await open_admin_view(page, "tables")
     form = page.locator(".table-import")
     await form.locator("[name=what]").select_option("bookings")
     await form.locator("[name=space]").select_option("hq")

@@ -5,16 +5,15 @@ import re
 import pytest
 
 from tests.api.conftest import PASSWORD
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import id_of
-from tests.api.support.who_is_in import show_to
+from tests.api.support.accounts import id_of, show_to
+from tests.api.support.paths import HQ
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, expect_hours, set_hours, start_chip, tile
 from tests.browser.owners import FREEZE_DATE, MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, log_out, row_action
-from tests.browser.support.desk_hours import sell_hours
-from tests.browser.support.responsive_layout import at_home
-from tests.browser.support.strict_space import set_policy
+from tests.browser.support.navigation import open_book_as_visitor
+from tests.browser.support.offices import sell_hours, set_policy
 
 SMALL_PHONE = {"width": 390, "height": 664}
 
@@ -28,8 +27,8 @@ async def draw_plan(node):
 
 async def test_newcomer_registers_first_and_ends_on_a_ticket(node, open_page):
     await draw_plan(node)
-    await good(await node.patch(HQ, {"address": "13 Mill Lane"}, await node.admin()))
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    await expect_ok(await node.patch(HQ, {"address": "13 Mill Lane"}, await node.admin()))
+    page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone")
     await page.set_viewport_size(SMALL_PHONE)
     await expect(bar(page)).to_contain_text("window")
     await expect(page.locator(".book-tile")).to_have_count(0)
@@ -81,8 +80,8 @@ async def test_choice_survives_a_look_at_another_screen(node, open_page):
 
 async def test_visitor_reads_that_she_needs_a_pass_before_she_registers(node, open_page):
     await set_policy(node, passes_required=True)
-    await good(await node.patch(HQ, {"contact": "555 0100"}, await node.admin()))
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    await expect_ok(await node.patch(HQ, {"contact": "555 0100"}, await node.admin()))
+    page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone")
     await expect(bar(page)).to_contain_text("You need a pass")
     await bar(page).get_by_role("button", name="Continue").tap()
     for text in ("You need a pass", "Front desk: 555 0100"):
@@ -121,7 +120,7 @@ async def test_book_shows_what_her_plan_has_left_for_the_chosen_date(node, open_
 
 
 async def test_night_of_an_always_open_space_is_folded_and_no_start_is_cut(node, open_page):
-    page = await at_home(node, open_page, "berlin", MONDAY, device="phone")
+    page = await open_book_as_visitor(node, open_page, "berlin", MONDAY, device="phone")
     await expect(start_chip(page, "02:00")).to_be_hidden()
     await page.get_by_role("button", name="Earlier").tap()
     await start_chip(page, "02:00").check()
@@ -257,7 +256,7 @@ def luminance(colour):
 async def test_free_and_taken_desks_contrast_on_the_dark_plan(node, open_page):
     await draw_plan(node)
     await booked(node, await node.user("bob"), "A3", MONDAY, 9)
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone", scheme="dark")
+    page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone", scheme="dark")
     desks = [
         page.locator(f".book-desk[data-state={state}]:not(.chosen) rect").first for state in ("free", "taken")
     ]

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
-from tests.api.support.rooms import Office
-from tests.api.support.sample_member import add_sample_customer, add_sample_member
+from tests.api.support.accounts import add_sample_customer, add_sample_member
+from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock
@@ -41,7 +41,7 @@ async def test_visitor_tries_demo_as_member_from_tour_header_and_dialog(
     node: Node, replica: FakeReplica, open_page: OpenPage
 ) -> None:
     replica.cluster = "demo"
-    await Office().open(node)
+    await RoomOffice().open(node)
     await add_sample_member(node)
     await add_sample_customer(node)
     page = await open_page("about:blank")

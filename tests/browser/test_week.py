@@ -12,9 +12,9 @@ import pytest_asyncio
 from playwright.async_api import Locator, Page
 
 from tests.api.conftest import Node
-from tests.api.support.passes import Office
-from tests.api.support.week import SETTINGS, change_seats
-from tests.api.support.who_is_in import VISIBILITY, show_to
+from tests.api.support.accounts import show_to
+from tests.api.support.passes import PassOffice, change_seats
+from tests.api.support.paths import SETTINGS, VISIBILITY
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, stage, start_chip
 from tests.browser.conftest import OpenPage
@@ -57,8 +57,8 @@ class Phone:
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def office(node: Node) -> Office:
-    office = Office(node)
+async def office(node: Node) -> PassOffice:
+    office = PassOffice(node)
     await office.open()
     await office.set(policy={"passes_required": False})
     await show_to(node, office.alice, "groups")
@@ -67,20 +67,20 @@ async def office(node: Node) -> Office:
     return office
 
 
-async def phone_of(office: Office, open_page: OpenPage, **options: Any) -> Phone:
+async def phone_of(office: PassOffice, open_page: OpenPage, **options: Any) -> Phone:
     page = await own_screen(office.node, open_page, "book", device="phone", **options)
     await page.set_viewport_size(PHONE)
     return Phone(page)
 
 
-async def desks(office: Office, token: str = "") -> list[tuple[str, str]]:
+async def desks(office: PassOffice, token: str = "") -> list[tuple[str, str]]:
     items = (await office.get("/api/v1/bookings?when=upcoming&limit=200", token))["items"]
     return sorted(
         (item["starts_at"][:16], item["seat_id"]) for item in items if item["status"] != "cancelled"
     )
 
 
-async def test_check_in_takes_one_tap(office: Office, open_page: OpenPage) -> None:
+async def test_check_in_takes_one_tap(office: PassOffice, open_page: OpenPage) -> None:
     await office.post("/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 15})
     path = await office.book(2, 9, "A2", slots=9)
     await office.go_to(2, 9, 10)
@@ -94,7 +94,7 @@ async def test_check_in_takes_one_tap(office: Office, open_page: OpenPage) -> No
 
 
 async def test_usual_desk_on_three_days_takes_three_taps_and_every_week_one_more(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     await office.book(3, 12, "A2", token=office.bob)
     await office.go_to(1, 19)
@@ -124,7 +124,7 @@ async def test_usual_desk_on_three_days_takes_three_taps_and_every_week_one_more
 
 
 async def test_team_is_on_the_first_screen_live_and_sitting_near_takes_three_taps(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     """The plan is 30 desks wide, and opens on Alice's end of it."""
     await change_seats(
@@ -177,7 +177,7 @@ async def test_earlier_desk_cannot_be_booked_during_search_for_one_near_a_collea
 
 
 async def test_offer_follows_other_bookings_and_a_full_office_offers_the_waitlist(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     phone = await phone_of(office, open_page)
     for taken, next_offer in (
@@ -192,7 +192,7 @@ async def test_offer_follows_other_bookings_and_a_full_office_offers_the_waitlis
     await expect(phone.day(TUESDAY)).to_contain_text("on the waitlist")
 
 
-async def test_waitlist_of_a_full_office_states_its_cost(office: Office, open_page: OpenPage) -> None:
+async def test_waitlist_of_a_full_office_states_its_cost(office: PassOffice, open_page: OpenPage) -> None:
     for seat in ("A1", "A2", "A3", "B1"):
         await office.book(2, 9, seat, token=office.admin)
     await office.set(policy={"passes_required": True})
@@ -203,7 +203,7 @@ async def test_waitlist_of_a_full_office_states_its_cost(office: Office, open_pa
 
 
 async def test_offer_past_the_deadline_can_be_cancelled_until_its_approval(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     await office.set(policy={"approval_minutes": 600, "cancel_cutoff_minutes": 48 * 60})
     phone = await phone_of(office, open_page)
@@ -215,7 +215,7 @@ async def test_offer_past_the_deadline_can_be_cancelled_until_its_approval(
 
 
 async def test_button_shows_cost_and_approval_and_a_day_without_a_pass_has_none(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     await office.set(policy={"passes_required": True, "approval_minutes": 600})
     await office.grant(1)
@@ -228,7 +228,7 @@ async def test_button_shows_cost_and_approval_and_a_day_without_a_pass_has_none(
     await assert_accessible(phone.page)
 
 
-async def test_fixed_desk_and_second_space(office: Office, open_page: OpenPage) -> None:
+async def test_fixed_desk_and_second_space(office: PassOffice, open_page: OpenPage) -> None:
     body = {"seat_id": "B1", "user_id": office.alice_id, "from": office.day(0), "weekdays": ["sun", "tue"]}
     await office.post("/api/v1/spaces/hq/assignments", body, status=201)
     phone = await phone_of(office, open_page)
@@ -242,7 +242,7 @@ async def test_fixed_desk_and_second_space(office: Office, open_page: OpenPage) 
 
 
 async def test_deputy_books_from_the_week_and_the_plan_of_the_person_she_represents(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     await office.node.put("/api/v1/me/deputies", {"logins": ["alice"]}, office.bob)
     await office.book(1, 10, "B1", token=office.bob, slots=4)
@@ -257,7 +257,9 @@ async def test_deputy_books_from_the_week_and_the_plan_of_the_person_she_represe
     assert (await desks(office, office.bob))[1:] == [(f"{TUESDAY}T10:00", "B1"), (f"{WEDNESDAY}T10:00", "A3")]
 
 
-async def test_desktop_has_week_and_plan_and_works_by_keyboard(office: Office, open_page: OpenPage) -> None:
+async def test_desktop_has_week_and_plan_and_works_by_keyboard(
+    office: PassOffice, open_page: OpenPage
+) -> None:
     page = await own_screen(office.node, open_page, "book")
     await page.get_by_role("link", name="Tuesday 24 November").press("Enter")
     await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
@@ -320,7 +322,7 @@ async def test_customer_gets_no_team_or_question_and_no_week_until_she_has_a_hab
 
 
 async def test_customer_checks_in_without_a_week_and_the_button_does_not_become_cancel(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     await show_to(office.node, office.bob, "nobody")
     await office.post("/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 15})
@@ -333,7 +335,7 @@ async def test_customer_checks_in_without_a_week_and_the_button_does_not_become_
 
 
 async def test_every_week_keeps_each_days_hours_and_skips_no_week(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     """With the weekend closed, the week reaches into the next one, where she has booked Tuesday."""
     await office.set(hours={"sat": None, "sun": None})
@@ -356,7 +358,7 @@ async def test_every_week_keeps_each_days_hours_and_skips_no_week(
 
 
 async def test_every_week_asks_before_it_spends_passes_and_shares_them_between_the_days(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     await office.set(policy={"passes_required": True})
     await office.grant(5)
@@ -370,7 +372,7 @@ async def test_every_week_asks_before_it_spends_passes_and_shares_them_between_t
     ]
 
 
-async def test_every_week_explains_a_refusal_of_all_dates(office: Office, open_page: OpenPage) -> None:
+async def test_every_week_explains_a_refusal_of_all_dates(office: PassOffice, open_page: OpenPage) -> None:
     closure = {"first": office.day(8), "last": office.day(100)}
     await office.post("/api/v1/admin/spaces/hq/days", closure, status=200)
     phone = await phone_of(office, open_page)
@@ -379,7 +381,7 @@ async def test_every_week_explains_a_refusal_of_all_dates(office: Office, open_p
 
 
 async def test_booking_past_its_deadline_is_confirmed_first_and_offers_no_cancel(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     await office.set(policy={"passes_required": True, "cancel_cutoff_minutes": 48 * 60})
     await office.grant(5)
@@ -402,7 +404,7 @@ async def test_booking_past_its_deadline_is_confirmed_first_and_offers_no_cancel
 
 
 async def test_week_explains_a_closed_day_and_the_deadline_of_a_request(
-    office: Office, open_page: OpenPage
+    office: PassOffice, open_page: OpenPage
 ) -> None:
     closure = {"first": THURSDAY, "reason": "Repairs"}
     assert (await office.node.post("/api/v1/admin/spaces/hq/days", closure, office.admin)).ok
@@ -415,7 +417,9 @@ async def test_week_explains_a_closed_day_and_the_deadline_of_a_request(
     await expect(phone.day(WEDNESDAY)).to_contain_text("Cancel by 09:00 on Mon 23 Nov")
 
 
-async def test_week_lists_only_booked_days_beyond_the_horizon(office: Office, open_page: OpenPage) -> None:
+async def test_week_lists_only_booked_days_beyond_the_horizon(
+    office: PassOffice, open_page: OpenPage
+) -> None:
     await office.book(4, 9, "A2", slots=9)
     await office.set(policy={"horizon_days": 2})
     phone = await phone_of(office, open_page)
@@ -423,7 +427,7 @@ async def test_week_lists_only_booked_days_beyond_the_horizon(office: Office, op
     await expect(phone.page.locator(".week-later")).to_have_count(0)
 
 
-async def test_broken_fixed_desk_is_replaced_in_one_tap(office: Office, open_page: OpenPage) -> None:
+async def test_broken_fixed_desk_is_replaced_in_one_tap(office: PassOffice, open_page: OpenPage) -> None:
     body = {"seat_id": "B1", "user_id": office.alice_id, "from": TUESDAY}
     await office.post("/api/v1/spaces/hq/assignments", body, status=201)
     outage = {"starts_at": f"{TUESDAY}T08:00:00+03:00", "ends_at": f"{TUESDAY}T22:00:00+03:00"}
@@ -436,7 +440,7 @@ async def test_broken_fixed_desk_is_replaced_in_one_tap(office: Office, open_pag
     await expect(phone.day(TUESDAY)).to_contain_text("✓ Desk A")
 
 
-async def test_old_link_to_a_desks_week_opens_that_day(office: Office, open_page: OpenPage) -> None:
+async def test_old_link_to_a_desks_week_opens_that_day(office: PassOffice, open_page: OpenPage) -> None:
     page = await own_screen(office.node, open_page, f"week?space=hq&seat=A2&date={TUESDAY}", device="phone")
     await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
 

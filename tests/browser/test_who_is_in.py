@@ -7,8 +7,8 @@ import re
 import pytest
 
 from tests.api.conftest import Node
-from tests.api.support.front_desk import id_of
-from tests.api.support.who_is_in import VISIBILITY, show_to
+from tests.api.support.accounts import id_of, show_to
+from tests.api.support.paths import VISIBILITY
 from tests.browser.assertions import expect
 from tests.browser.booking import set_hours, tile
 from tests.browser.conftest import OpenPage

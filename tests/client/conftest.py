@@ -6,13 +6,13 @@ import asyncio
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
-from tests.client.fake import FakeNode, cluster, fake_node, ok
-from tests.skipped_waits import skipped_waits
-
-__all__ = ["skipped_waits"]
+from tests.client.fake import SPACE, FakeNode, cluster, fake_node, ok, tokens
+from tests.client.support.samples import DAY
+from tests.client.support.shell import Shell
 
 
 @pytest.fixture
@@ -58,3 +58,20 @@ def node_in_thread() -> Iterator[FakeNode]:
     finally:
         loop.call_soon_threadsafe(stop.set)
         thread.join()
+
+
+@pytest.fixture
+def shell(tmp_path: Path, node: FakeNode) -> Shell:
+    """Return a CLI runner connected to the fake node, which serves one space and accepts any login."""
+    node.on("POST /api/v1/auth/login", tokens("one"))
+    node.on("GET /api/v1/spaces", ok({"items": [SPACE], "next": None}))
+    node.on("GET /api/v1/spaces/hq", ok(SPACE))
+    node.on("GET /api/v1/spaces/hq/availability", ok(DAY))
+    return Shell(tmp_path, node.url)
+
+
+@pytest.fixture
+def deskraft(shell: Shell) -> Shell:
+    """Return a CLI runner logged in as the administrator."""
+    assert shell("login", "admin").exit_code == 0
+    return shell

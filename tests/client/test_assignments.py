@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 from tests.client.fake import BOOKING, FakeNode, ok, problem
-from tests.client.support.cli import Shell, shell
-from tests.client.support.users import deskraft
-
-__all__ = ["deskraft", "shell"]
+from tests.client.support.shell import Shell
 
 ALL = "/api/v1/spaces/hq/assignments"
 DESK = {

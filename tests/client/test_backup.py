@@ -9,25 +9,16 @@ import shutil
 from hashlib import blake2b
 from pathlib import Path
 
-import pytest
 from aiohttp import web
 
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from tests.client.fake import FakeNode, ok, problem
-from tests.client.support.cli import Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.shell import Shell
 
 ROOT = Path(__file__).resolve().parents[2]
 
 RECEIPT = {"node_id": "n1", "index": 9, "digest": "00ff", "oldest": 1, "newest": 9}
-
-
-@pytest.fixture
-def deskraft(shell: Shell) -> Shell:
-    assert shell("login", "admin").exit_code == 0
-    return shell
 
 
 def sealed(content: bytes) -> bytes:

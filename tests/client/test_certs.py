@@ -12,7 +12,7 @@ from deskraft.console import main
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.transport.certificates import Certificates
-from tests.node.support.config import GOOD
+from tests.node.support.cluster_file import VALID_CONFIG
 
 
 def certs(*arguments: str) -> Result:
@@ -23,12 +23,12 @@ def test_certs_init_output_is_accepted_by_nodes(tmp_path: Path, monkeypatch: pyt
     """With the printed settings appended to cluster.yml, every node loads its certificates for both client and peer TLS."""
     monkeypatch.chdir(tmp_path)
     path = tmp_path / "cluster.yml"
-    path.write_text(GOOD, encoding="utf-8")
+    path.write_text(VALID_CONFIG, encoding="utf-8")
     made = certs("init")
     assert made.exit_code == 0, made.output
     assert "certs/n3.pem, until 20" in made.stdout and ": ::1, desk3.example\n" in made.stdout
     settings = [line.strip() for line in made.stdout.splitlines() if line.startswith("  ")]
-    path.write_text("\n".join([GOOD, *settings]), encoding="utf-8")
+    path.write_text("\n".join([VALID_CONFIG, *settings]), encoding="utf-8")
     config = load_config(path)
     for node_id in config.nodes:
         loaded = Certificates.load(config, node_id)
@@ -42,7 +42,7 @@ def test_certs_command_issues_certificate_for_new_node_and_renews_certificates(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "cluster.yml").write_text(GOOD, encoding="utf-8")
+    (tmp_path / "cluster.yml").write_text(VALID_CONFIG, encoding="utf-8")
     assert certs("renew").exit_code == 2
     assert certs("init").exit_code == 0
     issued = certs("issue", "n4", "--host", "10.0.0.4", "--host", "n4.example.org", "--days", "30", "--json")
@@ -65,10 +65,11 @@ def test_node_check_validates_certificate_without_starting(
     monkeypatch.chdir(tmp_path)
     assert Keyring.create(tmp_path / "data" / "secret")
     path = tmp_path / "cluster.yml"
-    path.write_text(GOOD, encoding="utf-8")
+    path.write_text(VALID_CONFIG, encoding="utf-8")
     assert certs("init").exit_code == 0
     text = (
-        GOOD + 'peer_tls: {cert_file: "certs/{id}.pem", key_file: "certs/{id}.key", ca_file: certs/ca.pem}\n'
+        VALID_CONFIG
+        + 'peer_tls: {cert_file: "certs/{id}.pem", key_file: "certs/{id}.key", ca_file: certs/ca.pem}\n'
     )
     path.write_text(text, encoding="utf-8")
     before = sorted(tmp_path.rglob("*"))

@@ -5,9 +5,7 @@ from __future__ import annotations
 import json
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, no_content, ok, problem
-from tests.client.support.cli import Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.shell import Shell
 
 BOB = {"id": "u2", "login": "bob"}
 

@@ -24,9 +24,8 @@ from deskraft.client.cli.render import span
 from deskraft.console import main
 from scripts.tools.ports import free_port
 from tests.client.fake import BOOKING, FakeNode, cluster, free_url, no_content, ok, problem
-from tests.client.support.cli import ALTERNATIVE, DAY, Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.samples import ALTERNATIVE, DAY
+from tests.client.support.shell import Shell
 
 
 def test_log_in_book_history_log_out(shell: Shell, node: FakeNode) -> None:

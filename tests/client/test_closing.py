@@ -11,7 +11,7 @@ from deskraft.client import doctor
 from deskraft.client._async_client import Client
 from deskraft.client.errors import Refused
 from tests.client.fake import SPACE, FakeNode, fake_node, ok, problem
-from tests.node.support.member import until
+from tests.node.support.trio import wait_until
 
 
 @pytest.fixture
@@ -40,7 +40,7 @@ async def test_close_cancelled_at_any_step_leaves_no_session_open(
         await client.space("hq")
         first.silent = second.silent = True
         call = asyncio.create_task(client.space("hq"))
-        await until(lambda: len(sessions) == 2, "the probes open their own session")
+        await wait_until(lambda: len(sessions) == 2, "the probes open their own session")
         call.cancel()
 
         closing = asyncio.create_task(client.close())

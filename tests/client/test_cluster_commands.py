@@ -14,9 +14,7 @@ from deskraft.client.cli.commands.cluster import indexing
 from deskraft.client.cli.commands.cluster import members as operating
 from deskraft.console import main
 from tests.client.fake import FakeNode, cluster, free_url, ok, problem
-from tests.client.support.cli import Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.shell import Shell
 
 MEMBERS = "/api/v1/cluster/members"
 DONE = ok({"configuration_index": 57, "changed": True})

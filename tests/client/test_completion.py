@@ -9,8 +9,8 @@ import pytest
 
 from deskraft.client.cli.completion import COMPLETE_SECONDS
 from tests.client.fake import BOOKING, SPACE, FakeNode, free_url, ok, problem, tokens
-from tests.client.support.cli import DAY, Shell
-from tests.client.support.sinks import SINK, letter
+from tests.client.support.samples import DAY, SINK, dead_letter
+from tests.client.support.shell import Shell
 
 
 class Tab:
@@ -55,7 +55,9 @@ def test_completion_offers_ids_and_free_times(tab: Tab) -> None:
 def test_completion_offers_event_destinations_and_their_dead_letter_ids(tab: Tab, node: FakeNode) -> None:
     """Dead letter ids come from the sink named on the command line."""
     node.on("GET /api/v1/admin/sinks", ok({"items": [SINK]}))
-    node.on("GET /api/v1/admin/sinks/mail/dead-letters", ok({"items": [letter("11.0"), letter("12.1")]}))
+    node.on(
+        "GET /api/v1/admin/sinks/mail/dead-letters", ok({"items": [dead_letter("11.0"), dead_letter("12.1")]})
+    )
     assert tab("deskraft sink show ") == ["mail"]
     assert tab("deskraft sink replay mail ") == ["11.0", "12.1"]
     assert tab("deskraft sink drop mail 11.0 12") == ["12.1"]

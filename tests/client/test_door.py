@@ -7,10 +7,7 @@ from pathlib import Path
 from aiohttp import web
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok, problem
-from tests.client.support.cli import Shell, shell
-from tests.client.support.users import deskraft
-
-__all__ = ["deskraft", "shell"]
+from tests.client.support.shell import Shell
 
 KIOSKS = "/api/v1/spaces/hq/kiosks"
 CODE = {"link": "https://desks.example.org/#/door?space=hq&seat=A1", "size": 2, "path": "M0 0h1v1h-1z"}

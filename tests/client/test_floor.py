@@ -10,7 +10,8 @@ import pytest
 from deskraft.client.cli.render_floor_plan import arrange, slot_at
 from deskraft.client.models import Availability, Seat, SeatDay, Slot
 from tests.client.fake import SPACE, FakeNode, ok
-from tests.client.support.cli import DAY, Shell
+from tests.client.support.samples import DAY
+from tests.client.support.shell import Shell
 
 NOW = datetime(2026, 12, 1, 6, 30, tzinfo=UTC)  # This instant is 09:30 in Moscow.
 

@@ -7,10 +7,8 @@ import json
 from aiohttp import web
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok, problem
-from tests.client.support.cli import ALTERNATIVE, Shell, shell
-from tests.client.support.users import ANN, USERS, deskraft
-
-__all__ = ["deskraft", "shell"]
+from tests.client.support.samples import ALTERNATIVE, ANN, USERS
+from tests.client.support.shell import Shell
 
 DAY = "GET /api/v1/spaces/hq/day"
 ITEM = {

@@ -5,11 +5,8 @@ from __future__ import annotations
 import json
 
 from tests.client.fake import FakeNode, no_content, ok, problem
-from tests.client.support.cli import Shell, shell
-from tests.client.support.spaces import HQ, MANAGED, SPACE, change, good
-from tests.client.support.users import ANN, USERS, deskraft
-
-__all__ = ["deskraft", "shell"]
+from tests.client.support.samples import ANN, HQ, MANAGED, SPACE, USERS, space_change
+from tests.client.support.shell import Shell, stdout_of
 
 ALL = "/api/v1/admin/groups"
 INITIAL_MEMBERS = {"id": "founders", "name": "Founders", "count": 1}
@@ -23,19 +20,19 @@ ATTIC = {
 
 def test_groups_are_listed_shown_created_renamed_and_removed(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {ALL}", ok({"items": [INITIAL_MEMBERS]}))
-    assert good(deskraft("group", "list")).splitlines()[1].split() == ["founders", "Founders", "1"]
+    assert stdout_of(deskraft("group", "list")).splitlines()[1].split() == ["founders", "Founders", "1"]
     members = {
         "id": "founders",
         "name": "Founders",
         "members": [{"id": "u-1", "login": "annie", "display_name": None}],
     }
     node.on(f"GET {ALL}/founders", ok(members))
-    assert "annie" in good(deskraft("group", "show", "founders"))
-    assert json.loads(good(deskraft("group", "show", "founders", "--json"))) == members
+    assert "annie" in stdout_of(deskraft("group", "show", "founders"))
+    assert json.loads(stdout_of(deskraft("group", "show", "founders", "--json"))) == members
     node.on(f"POST {ALL}", ok(INITIAL_MEMBERS, 201))
-    assert good(deskraft("group", "create", "founders", "Founders")) == "Created the group Founders.\n"
+    assert stdout_of(deskraft("group", "create", "founders", "Founders")) == "Created the group Founders.\n"
     node.on(f"PATCH {ALL}/founders", ok({}))
-    good(deskraft("group", "rename", "founders", "Founders of 2019"))
+    stdout_of(deskraft("group", "rename", "founders", "Founders of 2019"))
     assert node.asked(f"PATCH {ALL}/founders")[-1].body == {"name": "Founders of 2019"}
     node.on(f"DELETE {ALL}/founders", problem(409, "group-in-use"))
     refused = deskraft("group", "remove", "founders")
@@ -45,8 +42,8 @@ def test_groups_are_listed_shown_created_renamed_and_removed(deskraft: Shell, no
 def test_group_members_are_added_and_dropped(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
     node.on(f"POST {ALL}/founders/members", ok({}))
-    assert good(deskraft("group", "add", "founders", "annie")) == "annie: now in founders.\n"
-    assert good(deskraft("group", "drop", "founders", "annie")) == "annie: no longer in founders.\n"
+    assert stdout_of(deskraft("group", "add", "founders", "annie")) == "annie: now in founders.\n"
+    assert stdout_of(deskraft("group", "drop", "founders", "annie")) == "annie: no longer in founders.\n"
     assert [each.body for each in node.asked(f"POST {ALL}/founders/members")] == [
         {"add": ["u-1"], "remove": []},
         {"add": [], "remove": ["u-1"]},
@@ -55,11 +52,11 @@ def test_group_members_are_added_and_dropped(deskraft: Shell, node: FakeNode) ->
 
 def test_zone_is_reserved_for_group_and_reopened(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok({**MANAGED, "space": {**SPACE, "zone_rules": [ATTIC]}}))
-    node.on(f"PATCH {HQ}", ok(change()))
-    shown = good(deskraft("space", "show", "hq"))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    shown = stdout_of(deskraft("space", "show", "hq"))
     assert "Zone attic: for Founders, for all users 60 min before, hidden" in shown
-    good(deskraft("space", "zone", "hq", "hall", "--group", "founders", "--release-minutes", "1440"))
-    good(deskraft("space", "zone", "hq", "attic", "--everybody"))
+    stdout_of(deskraft("space", "zone", "hq", "hall", "--group", "founders", "--release-minutes", "1440"))
+    stdout_of(deskraft("space", "zone", "hq", "attic", "--everybody"))
     attic = {**ATTIC, "groups": ["founders"]}
     hall = {"zone": "hall", "groups": ["founders"], "release_minutes": 1440, "hidden": False}
     assert [each.body["zone_rules"] for each in node.asked(f"PATCH {HQ}")] == [[attic, hall], []]
@@ -71,9 +68,9 @@ def test_zone_is_reserved_for_group_and_reopened(deskraft: Shell, node: FakeNode
 
 def test_retention_period_is_set_per_space_not_per_group(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
-    node.on(f"PATCH {HQ}", ok(change()))
+    node.on(f"PATCH {HQ}", ok(space_change()))
     for months in (24, 0):
-        good(deskraft("space", "policy", "hq", "--keep-history-months", str(months)))
+        stdout_of(deskraft("space", "policy", "hq", "--keep-history-months", str(months)))
         assert node.asked(f"PATCH {HQ}")[-1].body["keep_history_months"] == months
     assert (
         deskraft("space", "policy", "hq", "--group", "founders", "--keep-history-months", "1").exit_code == 2
@@ -82,11 +79,11 @@ def test_retention_period_is_set_per_space_not_per_group(deskraft: Shell, node: 
 
 def test_group_and_user_limits_are_set_and_cleared(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
-    node.on(f"PATCH {HQ}", ok(change()))
-    good(deskraft("space", "policy", "hq", "--group", "founders", "--weekly-minutes", "2400"))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    stdout_of(deskraft("space", "policy", "hq", "--group", "founders", "--weekly-minutes", "2400"))
     wanted = [{"group": "founders", "policy": {"weekly_minutes": 2400}}]
     assert node.asked(f"PATCH {HQ}")[-1].body["group_policies"] == wanted
-    good(deskraft("space", "policy", "hq", "--group", "founders", "--as-others"))
+    stdout_of(deskraft("space", "policy", "hq", "--group", "founders", "--as-others"))
     assert node.asked(f"PATCH {HQ}")[-1].body["group_policies"] == []
     assert deskraft("space", "policy", "hq", "--as-others").exit_code == 2
 
@@ -96,11 +93,11 @@ def test_group_and_user_limits_are_set_and_cleared(deskraft: Shell, node: FakeNo
     result = [{"space_id": "loft", "policy": SPACE["policy"] | {"horizon_days": None, "gap_minutes": 60}}]
     node.on(f"GET {USERS}/u-1", ok(ANN | {"limits": {"policies": result, "barred": barred}}))
     node.on(f"POST {USERS}/u-1/limits", ok({}))
-    assert "gap minutes 60 in loft, no seat until 2026-12-15" in good(deskraft("user", "show", "annie"))
-    good(deskraft("user", "limit", "annie", "hq", "--weekly-minutes", "2400"))
-    good(deskraft("user", "limit", "annie", "loft", "--as-others"))
-    good(deskraft("user", "bar", "annie", "--lift"))
-    good(
+    assert "gap minutes 60 in loft, no seat until 2026-12-15" in stdout_of(deskraft("user", "show", "annie"))
+    stdout_of(deskraft("user", "limit", "annie", "hq", "--weekly-minutes", "2400"))
+    stdout_of(deskraft("user", "limit", "annie", "loft", "--as-others"))
+    stdout_of(deskraft("user", "bar", "annie", "--lift"))
+    stdout_of(
         deskraft(
             "user", "bar", "annie", "--from", "2026-12-01T00:00+03:00", "--until", "2026-12-15T00:00+03:00"
         )
@@ -131,7 +128,7 @@ def test_cli_warns_when_change_lets_users_book_without_prepaid_passes(
     node.on(f"GET {USERS}/u-1", ok(ANN))
     node.on(f"POST {USERS}/u-1/limits", ok(warnings))
     node.on(f"POST {ALL}/founders/members", ok(warnings))
-    node.on(f"PATCH {HQ}", ok(change() | warnings))
+    node.on(f"PATCH {HQ}", ok(space_change() | warnings))
     for line in (
         ("user", "limit", "annie", "hq", "--horizon-days", "60"),
         ("group", "add", "founders", "annie"),

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from tests.client.fake import FakeNode, no_content, ok
-from tests.client.support.cli import Shell, shell
-from tests.client.support.webhooks import HOOK, HOOKS, SECRET
-
-__all__ = ["shell"]
+from tests.client.support.samples import HOOK, HOOK_SECRET, HOOKS
+from tests.client.support.shell import Shell
 
 TEXTS = "/api/v1/admin/mail-texts"
 OPENING = "{usual} The door code is 4711."
@@ -44,7 +42,7 @@ def test_email_templates_are_listed_set_restored_and_previewed(shell: Shell, nod
 
 def test_webhook_add_sends_chat_format_and_language(shell: Shell, node: FakeNode) -> None:
     shell("login", "admin")
-    node.on(f"POST {HOOKS}", ok({**HOOK, "chat": "slack", "secret": SECRET}, status=201))
+    node.on(f"POST {HOOKS}", ok({**HOOK, "chat": "slack", "secret": HOOK_SECRET}, status=201))
     assert shell("webhook", "add", HOOK["url"], "--chat", "slack", "--language", "ru").exit_code == 0
     body = node.asked(f"POST {HOOKS}")[0].body
     assert (body["chat"], body["language"]) == ("slack", "ru")

@@ -3,9 +3,6 @@
 from aiohttp import web
 
 from tests.client.fake import ok
-from tests.client.support.cli import shell
-
-__all__ = ["shell"]
 
 CALL = "GET /api/v1/admin/reports/people"
 USAGE = {

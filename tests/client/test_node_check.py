@@ -13,9 +13,6 @@ from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.ports import free_port
 from tests.client.fake import free_url
-from tests.node.support.names import names
-
-__all__ = ["names"]
 
 pytestmark = pytest.mark.linux  # The nodes have several loopback addresses.
 
@@ -75,8 +72,10 @@ def test_check_says_that_own_name_does_not_resolve(check) -> None:
 
 
 @pytest.mark.parametrize(("listener", "expected_status"), [("raft", 2), ("api", 0)])
-def test_check_names_bind_line_if_own_name_is_on_loopback(check, names, listener, expected_status) -> None:
-    names.ips |= {"n1.test": ["127.0.1.1"], "n2.test": ["192.0.2.2"]}
+def test_check_names_bind_line_if_own_name_is_on_loopback(
+    check, name_server, listener, expected_status
+) -> None:
+    name_server.ips |= {"n1.test": ["127.0.1.1"], "n2.test": ["192.0.2.2"]}
     port = free_port()
     status, error = check(**{listener: f"n1.test:{port}"}, raft2="n2.test:7001")
     assert status == expected_status

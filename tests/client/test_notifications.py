@@ -8,9 +8,7 @@ from typing import Any
 import pytest
 
 from tests.client.fake import FakeNode, ok, problem
-from tests.client.support.cli import Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.shell import Shell
 
 ME = "/api/v1/me/notifications"
 NOW: dict[str, Any] = {

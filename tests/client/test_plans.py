@@ -7,9 +7,8 @@ import json
 import pytest
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, no_content, ok, problem
-from tests.client.support.cli import ALTERNATIVE, Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.samples import ALTERNATIVE
+from tests.client.support.shell import Shell
 
 STEP = {
     "kind": "moved",

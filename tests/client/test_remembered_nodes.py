@@ -11,7 +11,7 @@ from deskraft.client._node_selection import NodeSelection
 from deskraft.client.cli.credentials import Logins
 from tests.client.conftest import node_in_thread
 from tests.client.fake import ME, cluster, free_url, ok, problem, tokens
-from tests.client.support.cli import Shell
+from tests.client.support.shell import Shell
 
 STATUS = "GET /api/v1/cluster"
 

@@ -11,7 +11,7 @@ from deskraft.console import main
 from tests.api.conftest import PASSWORD, bootstrap_cluster, serving
 from tests.api.fake_replica import FakeReplica
 from tests.api.identity_provider import CLIENT_SECRET, identity_provider
-from tests.api.support.mail_check import with_mail_server
+from tests.api.support.delivery import with_mail_server
 
 
 @pytest.fixture

@@ -9,10 +9,8 @@ import pytest
 
 from deskraft.client._sync_client import Client
 from tests.client.fake import FakeNode, no_content, ok, problem, tokens
-from tests.client.support.cli import Shell, shell
-from tests.client.support.sinks import SINK, letter
-
-__all__ = ["shell"]
+from tests.client.support.samples import SINK, dead_letter
+from tests.client.support.shell import Shell
 
 SINKS = "/api/v1/admin/sinks"
 MAIL = f"{SINKS}/mail"
@@ -27,13 +25,6 @@ HEALTHY: dict[str, Any] = SINK | {
     "next_attempt_at": None,
     "url": "https://example.org/hook",
 }
-
-
-@pytest.fixture
-def deskraft(shell: Shell) -> Shell:
-    """Return a CLI runner logged in as the administrator."""
-    assert shell("login", "admin").exit_code == 0
-    return shell
 
 
 def test_event_destinations_are_listed_and_shown(deskraft: Shell, node: FakeNode) -> None:
@@ -73,7 +64,7 @@ def test_event_destination_is_paused_resumed_and_removed(deskraft: Shell, node: 
 
 
 def test_dead_letters_are_shown(deskraft: Shell, node: FakeNode) -> None:
-    first, last = ok({"items": [letter("11.0")], "next": "11.0"}), ok({"items": [letter("12.1")]})
+    first, last = ok({"items": [dead_letter("11.0")], "next": "11.0"}), ok({"items": [dead_letter("12.1")]})
     node.on(f"GET {MAIL}/dead-letters", first, last, first, last, first, last, ok({"items": []}))
     result = deskraft("sink", "letters", "mail")
     rows = [line.split() for line in result.stdout.splitlines()]

@@ -10,11 +10,8 @@ import pytest
 
 from deskraft.client._sync_client import Client
 from tests.client.fake import BOOKING, FakeNode, no_content, ok, problem, tokens
-from tests.client.support.cli import Shell, shell
-from tests.client.support.spaces import ALL, HQ, MANAGED, SPACE, change, deskraft, good
-
-__all__ = ["deskraft", "shell"]
-
+from tests.client.support.samples import ADMIN_SPACES, HQ, MANAGED, SPACE, space_change
+from tests.client.support.shell import Shell, stdout_of
 
 TEN = {"opens": "10:00", "closes": "18:00"}
 
@@ -24,7 +21,7 @@ TEN = {"opens": "10:00", "closes": "18:00"}
     [
         (
             ["create", "roof", "--name", "Roof", "--timezone", "Europe/Berlin", "--seats", "R1, R2"],
-            f"POST {ALL}",
+            f"POST {ADMIN_SPACES}",
             {
                 "id": "roof", "name": "Roof", "timezone": "Europe/Berlin", "opens": "08:00", "closes": "22:00",
                 "slot_minutes": 60, "seats": [{"id": "R1"}, {"id": "R2"}],
@@ -32,7 +29,7 @@ TEN = {"opens": "10:00", "closes": "18:00"}
         ),
         (
             ["create", "--name", "Крыша", "--timezone", "UTC", "--seats", "B2-4", "--list", "Стол 1-2"],
-            f"POST {ALL}",
+            f"POST {ADMIN_SPACES}",
             {
                 "name": "Крыша", "timezone": "UTC", "opens": "08:00", "closes": "22:00", "slot_minutes": 60,
                 "seats": [{"id": "B2-4"}, {"label": "Стол 1"}, {"label": "Стол 2"}],
@@ -90,8 +87,8 @@ TEN = {"opens": "10:00", "closes": "18:00"}
 def test_each_space_command_sends_expected_request(
     deskraft: Shell, node: FakeNode, line: list[str], call: str, body: dict[str, object]
 ) -> None:
-    node.on(call, ok(change()))
-    good(deskraft("space", *line))
+    node.on(call, ok(space_change()))
+    stdout_of(deskraft("space", *line))
     (asked,) = node.asked(call)
     consent = {"reason": "", "affected_token": "", "if_affected": "keep"}
     sent = dict(asked.body)
@@ -101,9 +98,9 @@ def test_each_space_command_sends_expected_request(
 
 def test_seat_outage_is_sent_in_time_zone_of_space(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
-    node.on(f"PATCH {HQ}/seats/A1", ok(change()))
+    node.on(f"PATCH {HQ}/seats/A1", ok(space_change()))
     line = ("--from", "2026-12-01 09:00", "--until", "2026-12-02 12:00", "--reason", "a new chair")
-    good(deskraft("space", "seat", "out", "hq", "A1", *line))
+    stdout_of(deskraft("space", "seat", "out", "hq", "A1", *line))
     (asked,) = node.asked(f"PATCH {HQ}/seats/A1")
     (outage,) = asked.body["outages"]
     assert outage == {
@@ -124,29 +121,29 @@ def test_rejected_space_change_lists_bookings_it_would_affect(deskraft: Shell, n
 def test_space_change_that_cancels_affected_bookings_does_dry_run_first(
     deskraft: Shell, node: FakeNode
 ) -> None:
-    seen = change(1, dry_run=True, token="abc", bookings=[BOOKING])
-    node.on(f"POST {HQ}/days", ok(seen), ok(change(1, 1)))
+    seen = space_change(1, dry_run=True, token="abc", bookings=[BOOKING])
+    node.on(f"POST {HQ}/days", ok(seen), ok(space_change(1, 1)))
     result = deskraft("space", "close", "hq", "2026-12-01", "--if-affected", "cancel")
-    assert "1 bookings cancelled." in good(result)
+    assert "1 bookings cancelled." in stdout_of(result)
     assert "b1" in result.stderr
     look, do = node.asked(f"POST {HQ}/days")
     assert look.query == {"dry_run": "true"}
     assert (do.body["affected_token"], do.body["if_affected"]) == ("abc", "cancel")
     node.on(f"POST {HQ}/days", ok(seen))
-    assert "nothing was done" in good(deskraft("space", "close", "hq", "2026-12-01", "--dry-run"))
+    assert "nothing was done" in stdout_of(deskraft("space", "close", "hq", "2026-12-01", "--dry-run"))
     assert (
-        json.loads(good(deskraft("space", "close", "hq", "2026-12-01", "--dry-run", "--json")))["token"]
+        json.loads(stdout_of(deskraft("space", "close", "hq", "2026-12-01", "--dry-run", "--json")))["token"]
         == "abc"
     )
 
 
 def test_spaces_are_listed_and_shown(deskraft: Shell, node: FakeNode) -> None:
-    node.on(f"GET {ALL}", ok({"items": [MANAGED, {**MANAGED, "retired": True}], "next": None}))
-    assert good(deskraft("space", "list")).count("Europe/Moscow") == 1
-    assert "retired" in good(deskraft("space", "list", "--all"))
-    assert len(json.loads(good(deskraft("space", "list", "--json")))["items"]) == 1
+    node.on(f"GET {ADMIN_SPACES}", ok({"items": [MANAGED, {**MANAGED, "retired": True}], "next": None}))
+    assert stdout_of(deskraft("space", "list")).count("Europe/Moscow") == 1
+    assert "retired" in stdout_of(deskraft("space", "list", "--all"))
+    assert len(json.loads(stdout_of(deskraft("space", "list", "--json")))["items"]) == 1
     node.on(f"GET {HQ}", ok(MANAGED))
-    shown = good(deskraft("space", "show", "hq"))
+    shown = stdout_of(deskraft("space", "show", "hq"))
     for part in (
         "mon  08:00-22:00",
         "sun  closed",
@@ -156,7 +153,7 @@ def test_spaces_are_listed_and_shown(deskraft: Shell, node: FakeNode) -> None:
         "Z9",
     ):
         assert part in shown
-    assert json.loads(good(deskraft("space", "show", "hq", "--json")))["space"]["zones"] == ["hall"]
+    assert json.loads(stdout_of(deskraft("space", "show", "hq", "--json")))["space"]["zones"] == ["hall"]
 
 
 @pytest.mark.parametrize(
@@ -174,7 +171,7 @@ def test_invalid_space_arguments_exit_with_code_2(deskraft: Shell, line: list[st
 
 def test_blocking_client_reads_and_revises_space(node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
-    node.on(f"PATCH {HQ}", ok(change()))
+    node.on(f"PATCH {HQ}", ok(space_change()))
     node.on("POST /api/v1/auth/login", tokens("one"))
     with Client(node.url) as client:
         client.login("admin", "pw")
@@ -193,12 +190,12 @@ def test_seat_fields_are_added_changed_and_removed(deskraft: Shell, node: FakeNo
     """Other fields keep their order, and If-Match prevents overwriting a concurrent change."""
     managed = MANAGED | {"space": SPACE | {"seat_fields": FIELDS}}
     node.on(f"GET {HQ}", ok(managed))
-    node.on(f"PATCH {HQ}", ok(change()))
+    node.on(f"PATCH {HQ}", ok(space_change()))
     sent = [each | {"unit": each["unit"] or ""} for each in FIELDS]
     standing_field = {"id": "standing", "name": "Standing desk", "kind": "flag", "unit": "", "options": []}
-    good(deskraft("space", "field", "hq", "standing", "--name", "Standing desk"))
-    good(deskraft("space", "field", "hq", "screen", "--name", "Display", "--number"))
-    good(deskraft("space", "field", "hq", "screen", "--remove"))
+    stdout_of(deskraft("space", "field", "hq", "standing", "--name", "Standing desk"))
+    stdout_of(deskraft("space", "field", "hq", "screen", "--name", "Display", "--number"))
+    stdout_of(deskraft("space", "field", "hq", "screen", "--remove"))
     asked = node.asked(f"PATCH {HQ}")
     assert [each.body["seat_fields"] for each in asked] == [
         [*sent, standing_field],
@@ -208,14 +205,14 @@ def test_seat_fields_are_added_changed_and_removed(deskraft: Shell, node: FakeNo
     assert asked[0].headers["if-match"] == '"7.0"'
     for wrong in ([], ["--name", "x", "--remove"], ["--name", "x", "--number", "--option", "a"]):
         assert deskraft("space", "field", "hq", "x", *wrong).exit_code == 2
-    assert "Field of seats: screen: Screen (a number in inches)" in good(deskraft("space", "show", "hq"))
+    assert "Field of seats: screen: Screen (a number in inches)" in stdout_of(deskraft("space", "show", "hq"))
 
 
 def test_custom_seat_field_values_are_parsed_according_to_field_type(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED | {"space": SPACE | {"seat_fields": FIELDS}}))
-    node.on(f"PATCH {HQ}/seats/A1", ok(change()))
+    node.on(f"PATCH {HQ}/seats/A1", ok(space_change()))
     given = ("--field", "standing", "--field", "screen=27", "--field", "side=27", "--field", "old=")
-    good(deskraft("space", "seat", "set", "hq", "A1", *given))
+    stdout_of(deskraft("space", "seat", "set", "hq", "A1", *given))
     (asked,) = node.asked(f"PATCH {HQ}/seats/A1")
     assert asked.body["fields"] == {"standing": True, "screen": 27, "side": "27", "old": None}
 
@@ -227,12 +224,12 @@ def test_floor_plan_picture_is_uploaded_removed_and_downloaded(
     node.on(f"PUT {HQ}/picture", no_content)
     node.on(f"DELETE {HQ}/picture", no_content)
     plan = str(tmp_path / "plan.png")
-    good(deskraft("space", "picture", "hq", plan, "--units", "16", "--floor", "2"))
+    stdout_of(deskraft("space", "picture", "hq", plan, "--units", "16", "--floor", "2"))
     (asked,) = node.asked(f"PUT {HQ}/picture")
     assert (asked.query, asked.body) == ({"floor": "2"}, {"content": "UE5H", "units": 16})
-    assert good(deskraft("space", "picture", "hq", "--remove")) == "The floor plan has no image.\n"
+    assert stdout_of(deskraft("space", "picture", "hq", "--remove")) == "The floor plan has no image.\n"
     node.on("GET /api/v1/spaces/hq/picture", ok({"as": "bytes"}))
-    good(deskraft("space", "picture", "hq", "--save", str(tmp_path / "saved")))
+    stdout_of(deskraft("space", "picture", "hq", "--save", str(tmp_path / "saved")))
     assert json.loads((tmp_path / "saved").read_bytes()) == {"as": "bytes"}
     result = deskraft("space", "picture", "hq", "--save", str(tmp_path / "missing/saved"))
     assert result.exit_code == 2 and "saved: cannot be written: No such file" in result.stderr
@@ -241,17 +238,17 @@ def test_floor_plan_picture_is_uploaded_removed_and_downloaded(
 
 
 def test_seat_set_sends_floor_and_rotation(deskraft: Shell, node: FakeNode) -> None:
-    node.on(f"PATCH {HQ}/seats/A1", ok(change()))
-    good(deskraft("space", "seat", "set", "hq", "A1", "--floor", "2", "--turn", "90"))
+    node.on(f"PATCH {HQ}/seats/A1", ok(space_change()))
+    stdout_of(deskraft("space", "seat", "set", "hq", "A1", "--floor", "2", "--turn", "90"))
     body = node.asked(f"PATCH {HQ}/seats/A1")[0].body
     assert (body["floor"], body["turn"]) == ("2", 90)
 
 
 def test_second_span_of_a_day_replaces_the_first_with_a_warning(deskraft: Shell, node: FakeNode) -> None:
-    node.on(f"PATCH {HQ}", ok(change()))
-    node.on(f"POST {HQ}/days", ok(change()))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    node.on(f"POST {HQ}/days", ok(space_change()))
     result = deskraft("space", "hours", "hq", "sat-sun=00:00-02:00", "sat=10:00-18:00", "sun=closed")
-    good(result)
+    stdout_of(result)
     assert "sat 00:00-02:00 is dropped" in result.stderr and "one span" in result.stderr
     assert "sun" not in result.stderr
     assert node.asked(f"PATCH {HQ}")[0].body["hours"] == {"sat": TEN, "sun": None}

@@ -9,9 +9,6 @@ import pytest
 from deskraft.demo import launcher
 from tests.client.conftest import node_in_thread
 from tests.client.fake import cluster, free_url, ok, problem, tokens
-from tests.client.support.cli import shell
-
-__all__ = ["shell"]
 
 
 def test_check_fails_without_a_spare_node_and_plain_status_does_not(shell):

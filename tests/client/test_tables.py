@@ -10,10 +10,8 @@ import pytest
 
 from deskraft.client.admin import import_jobs
 from tests.client.fake import FakeNode, ok, problem
-from tests.client.support.cli import Shell, shell
-from tests.client.support.spaces import HQ, change, deskraft, good
-
-__all__ = ["deskraft", "shell"]
+from tests.client.support.samples import HQ, space_change
+from tests.client.support.shell import Shell, stdout_of
 
 IMPORT = "POST /api/v1/admin/import"
 NOTHING = {
@@ -27,7 +25,7 @@ def test_import_sends_raw_file_with_parsing_options(deskraft: Shell, node: FakeN
     file = tmp_path / "a.csv"
     file.write_text("Кто;Стол\nВера;A1\n", encoding="cp1251")
     flags = ("--column", "Кто=guest", "--column", "#3=", "--date-order", "MDY", "--encoding", "cp1251")
-    output = good(deskraft("import", "bookings", str(file), "--space", "hq", *flags))
+    output = stdout_of(deskraft("import", "bookings", str(file), "--space", "hq", *flags))
     assert "2 added" in output and "as guests" in output
     assert node.asked(IMPORT)[-1].body == {
         "what": "bookings",
@@ -60,7 +58,7 @@ def test_import_dry_run_prints_detected_format_and_preview(
     node.on(IMPORT, ok(NOTHING | counts | {"reading": reading, "preview": preview, "warnings": warnings}))
     (tmp_path / "a.csv").touch()
     result = deskraft("import", "seats", str(tmp_path / "a.csv"), "--dry-run")
-    assert good(result).splitlines() == [
+    assert stdout_of(result).splitlines() == [
         "Read as CSV in windows-1251 with semicolons; the header is on line 2.",
         "Columns used: Стол as seat.",
         "Columns ignored: Цена.",
@@ -129,7 +127,7 @@ def test_assumed_unit_is_a_question_on_a_terminal_and_a_warning_in_a_script(
 def test_export_writes_private_csv_with_bom_or_xlsx(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:
     node.on("GET /api/v1/admin/export", ok({"any": "thing"}))
     file = tmp_path / "b.csv"
-    good(deskraft("export", str(file), "--table", "bookings", "--space", "hq", "--from", "2026-12-01"))
+    stdout_of(deskraft("export", str(file), "--table", "bookings", "--space", "hq", "--from", "2026-12-01"))
     assert node.asked("GET /api/v1/admin/export")[0].query == {
         "what": "bookings",
         "space_id": "hq",
@@ -137,7 +135,7 @@ def test_export_writes_private_csv_with_bom_or_xlsx(deskraft: Shell, node: FakeN
     }
     assert file.stat().st_mode & 0o777 == 0o600 and b"thing" in file.read_bytes()
     assert file.read_text(encoding="utf-8").startswith("\ufeff"), "or Excel takes it for another encoding"
-    good(deskraft("export", str(tmp_path / "b.xlsx"), "--table", "people"))
+    stdout_of(deskraft("export", str(tmp_path / "b.xlsx"), "--table", "people"))
     assert node.asked("GET /api/v1/admin/export")[1].query == {"what": "people", "format": "xlsx"}
     assert (tmp_path / "b.xlsx").read_bytes().startswith(b"{"), "a workbook gets no byte-order mark"
     assert deskraft("export", "--space", "hq").exit_code == 2
@@ -147,26 +145,26 @@ def test_export_writes_private_csv_with_bom_or_xlsx(deskraft: Shell, node: FakeN
 def test_space_holidays_sends_closures_and_lists_countries(
     deskraft: Shell, node: FakeNode, dry_run: bool
 ) -> None:
-    node.on(f"POST {HQ}/closures", ok(change()))
+    node.on(f"POST {HQ}/closures", ok(space_change()))
     days = [{"date": "2027-01-01", "name": "New Year"}]
     node.on("GET /api/v1/admin/holidays", ok({"countries": [], "days": days, "warning": "No moved days"}))
     result = deskraft("space", "holidays", "hq", "ru", "2027", *(["--dry-run"] if dry_run else []))
-    good(result)
+    stdout_of(result)
     assert ("2027-01-01  New Year" in result.stderr) == dry_run
     assert "No moved days" in result.stderr
     (asked,) = node.asked(f"POST {HQ}/closures")
     assert asked.body | {"country": "RU", "year": 2027, "region": "", "language": "en"} == asked.body
     node.on("GET /api/v1/admin/holidays", ok({"countries": [{"code": "RU", "regions": []}], "days": []}))
-    assert good(deskraft("space", "holidays")) == "RU\n"
+    assert stdout_of(deskraft("space", "holidays")) == "RU\n"
     assert deskraft("space", "holidays", "hq").exit_code == 2
 
 
 @pytest.mark.parametrize(("year", "is_over"), [(2020, True), (2099, False)])
 def test_space_holidays_does_not_claim_to_have_closed_past_days(deskraft, node, year, is_over):
-    node.on(f"POST {HQ}/closures", ok(change()))
+    node.on(f"POST {HQ}/closures", ok(space_change()))
     days = [{"date": f"{year}-12-25", "name": "Christmas Day"}]
     node.on("GET /api/v1/admin/holidays", ok({"countries": [], "days": days}))
-    output = good(deskraft("space", "holidays", "hq", "DE", str(year)))
+    output = stdout_of(deskraft("space", "holidays", "hq", "DE", str(year)))
     assert ("are over" in output) == is_over
     assert ("hq is closed" in output) != is_over
 
@@ -198,7 +196,7 @@ def test_large_import_runs_as_job_with_progress_and_resume_hint(deskraft, node, 
         "size": 4,
     }
     node.on(poll, ok(job | {"status": "done", "result": NOTHING | {"added": 2_000}}))
-    assert "2000 added" in good(deskraft("import", "bookings", str(file)))
+    assert "2000 added" in stdout_of(deskraft("import", "bookings", str(file)))
 
 
 def test_import_saves_answers_except_the_confirmation_to_block(
@@ -208,9 +206,9 @@ def test_import_saves_answers_except_the_confirmation_to_block(
     file = tmp_path / "staff.csv"
     file.write_text("login\nada\n")
     command = ("import", "people", str(file), "--sync", "--answers", str(tmp_path / "answers.json"))
-    output = good(deskraft(*command, "--answer", "row-sales=skip", "--answer", "block-1=block"))
+    output = stdout_of(deskraft(*command, "--answer", "row-sales=skip", "--answer", "block-1=block"))
     assert "3 new, 2 changed, 1 has left" in output
-    good(deskraft(*command))
+    stdout_of(deskraft(*command))
     body = node.asked(IMPORT)[-1].body
     assert (body["sync"], body["answers"]) == (True, {"row-sales": "skip"})
 
@@ -226,7 +224,7 @@ def test_import_saves_an_earlier_answer_about_a_column_by_its_heading(
     file, answers = tmp_path / "staff.csv", tmp_path / "answers.json"
     file.write_text("Home,Office\n")
     answers.write_text('{"column-email": "#2"}')
-    good(deskraft("import", "people", str(file), "--add-only", "--answers", str(answers)))
+    stdout_of(deskraft("import", "people", str(file), "--add-only", "--answers", str(answers)))
     assert (node.asked(IMPORT)[-1].body["update"], '"Office"' in answers.read_text()) == (False, True)
 
 
@@ -253,8 +251,8 @@ def test_long_staff_list_is_sent_as_a_job_only_on_request(
     node.on("POST /api/v1/admin/import-jobs", ok(job, 201))
     file = tmp_path / "staff.csv"
     file.write_text("login\n" + "".join(f"user{number}\n" for number in range(900)))
-    assert "900 added" in good(deskraft("import", "people", str(file), "--in-parts"))
+    assert "900 added" in stdout_of(deskraft("import", "people", str(file), "--in-parts"))
     assert not node.asked(IMPORT)
     node.on(IMPORT, ok(NOTHING))
-    good(deskraft("import", "people", str(file)))
+    stdout_of(deskraft("import", "people", str(file)))
     assert len(node.asked(IMPORT)) == 1

@@ -16,9 +16,7 @@ from deskraft.client.cli import terminal
 from deskraft.client.cli.terminal import printable
 from deskraft.console import main
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok
-from tests.client.support.cli import Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.shell import Shell
 
 HOSTILE = "[/x] [bold]\x1b[2J\x9b31m \u202egnp.exe\r\n"
 STEP = {

@@ -9,9 +9,7 @@ import pytest
 
 from deskraft.wire.typed import parse_clock, parse_clock_range, parse_day
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok
-from tests.client.support.cli import Shell, shell
-
-__all__ = ["shell"]
+from tests.client.support.shell import Shell
 
 FIRST, SECOND = (f"019ab0c2-7f3e-7d55-9c1e-0d1f2a{end}" for end in ("3b4c5d", "774c5d"))
 

@@ -12,11 +12,8 @@ import pytest
 from aiohttp import web
 
 from tests.client.fake import BOOKING, FakeNode, ok, problem
-from tests.client.support.cli import Shell, shell
-from tests.client.support.users import ANN, AT, USERS, deskraft
-
-__all__ = ["deskraft", "shell"]
-
+from tests.client.support.samples import ANN, AT, USERS
+from tests.client.support.shell import Shell
 
 LOGIN = {"id": "s-1", "created_at": AT, "refreshed_at": AT, "expires_at": AT, "current": True}
 

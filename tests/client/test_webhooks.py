@@ -4,26 +4,15 @@ from __future__ import annotations
 
 import json
 
-import pytest
-
 from tests.client.fake import FakeNode, no_content, ok, problem
-from tests.client.support.cli import Shell, shell
-from tests.client.support.webhooks import AT, HOOK, HOOKS, SECRET
-
-__all__ = ["shell"]
-
-
-@pytest.fixture
-def deskraft(shell: Shell) -> Shell:
-    """Return a CLI runner logged in as the administrator."""
-    assert shell("login", "admin").exit_code == 0
-    return shell
+from tests.client.support.samples import AT, HOOK, HOOK_SECRET, HOOKS
+from tests.client.support.shell import Shell
 
 
 def test_webhook_add_prints_secret_on_its_own_line(deskraft: Shell, node: FakeNode) -> None:
-    node.on(f"POST {HOOKS}", ok({**HOOK, "secret": SECRET}, status=201))
+    node.on(f"POST {HOOKS}", ok({**HOOK, "secret": HOOK_SECRET}, status=201))
     result = deskraft("webhook", "add", HOOK["url"], "--type", "deskraft.booking", "--space", "hq")
-    assert (result.exit_code, result.stdout) == (0, f"Added w-1.\n{SECRET}\n"), result.output
+    assert (result.exit_code, result.stdout) == (0, f"Added w-1.\n{HOOK_SECRET}\n"), result.output
     (asked,) = node.asked(f"POST {HOOKS}")
     assert asked.body == {
         "url": HOOK["url"],
@@ -66,8 +55,8 @@ def test_webhook_is_changed_paused_resumed_and_removed(deskraft: Shell, node: Fa
 
 
 def test_webhook_secret_is_rotated_with_overlap(deskraft: Shell, node: FakeNode) -> None:
-    node.on(f"POST {HOOKS}/w-1/rotate", ok({**HOOK, "secret": SECRET}))
-    assert deskraft("webhook", "rotate", "w-1", "--overlap-hours", "2").stdout.endswith(f"{SECRET}\n")
+    node.on(f"POST {HOOKS}/w-1/rotate", ok({**HOOK, "secret": HOOK_SECRET}))
+    assert deskraft("webhook", "rotate", "w-1", "--overlap-hours", "2").stdout.endswith(f"{HOOK_SECRET}\n")
     assert node.asked(f"POST {HOOKS}/w-1/rotate")[0].body == {"overlap_hours": 2}
     assert deskraft("webhook", "rotate", "w-1", "--overlap-hours", "169").exit_code == 2
 

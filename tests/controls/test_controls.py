@@ -18,14 +18,13 @@ from dataclasses import replace
 import pytest
 from hypothesis import Phase, find, settings
 
-from scripts.tools.members.harness import real_clock_afterwards
 from scripts.tools.model.logs import Batch, logs
 from scripts.tools.planted_defects.planted import CONTROLS
 from scripts.tools.planted_defects.registry import CAUGHT, Directed, Elsewhere, InLogs, InWorld, pinned_seeds
 from scripts.tools.planted_defects.search import complaint, main, search
 from tests.simulation.conftest import rare_garbage_collection
 
-__all__ = ["rare_garbage_collection", "real_clock_afterwards"]
+__all__ = ["rare_garbage_collection"]
 
 # Defects planted only in the nightly suite. Few seeds expose them, so most product changes invalidate their pinned seeds.
 RARE = (

@@ -2,7 +2,7 @@
 
 from PIL import Image
 
-from tests.docs.support.docs import DOCS, PAGES, ROOT
+from tests.docs.support.repository import DOCS, PAGES, ROOT
 
 ANIMATION = "docs/pictures/demo.webp"
 

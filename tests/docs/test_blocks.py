@@ -24,7 +24,7 @@ from deskraft.node.config.cluster_file import load_config
 from scripts.tools.servers.mail_server import MailServer, mail_server
 from scripts.tools.servers.receiver import receiving
 from tests.docs.reading import UUID, Block, Reader, blocks, clone
-from tests.docs.support.docs import DOCS, PAGES, ROOT, TOP_LEVEL
+from tests.docs.support.repository import DOCS, PAGES, ROOT, TOP_LEVEL
 
 MAIL_SECONDS = 30.0
 STOP_SECONDS = 20.0

@@ -7,21 +7,20 @@ from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Remembered
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
-from tests.docs.support.docs import ROOT, page
-from tests.docs.support.one_booking import definition
+from tests.docs.support.repository import ROOT, find_definition, read_page
 
 DESIGN = "design.ru.md"
 RECORDS = {record.__name__: record for record in (User, Session, Space, Seat, Booking, Remembered)}
 
 
 def test_each_linked_test_exists():
-    links = re.findall(r"\[`(test_\w+)`\]\(\.\./(\S+?\.py)\)", page(DESIGN))
+    links = re.findall(r"\[`(test_\w+)`\]\(\.\./(\S+?\.py)\)", read_page(DESIGN))
     assert links
-    assert [link for link in links if definition(*link) is None] == []
+    assert [link for link in links if find_definition(*link) is None] == []
 
 
 def test_data_diagram_names_fields_of_stored_records():
-    entities = re.findall(r"^    (\w+) \{\n(.*?)^    \}", page(DESIGN), re.DOTALL | re.MULTILINE)
+    entities = re.findall(r"^    (\w+) \{\n(.*?)^    \}", read_page(DESIGN), re.DOTALL | re.MULTILINE)
     assert entities
     for record, body in entities:
         fields = {line.split()[1] for line in body.splitlines()}

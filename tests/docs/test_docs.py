@@ -19,7 +19,7 @@ import pytest
 
 from scripts import make_api_samples
 from scripts.tools.chaos import recorded
-from tests.docs.support.docs import DOCS, PAGES, ROOT, TOP_LEVEL, page
+from tests.docs.support.repository import DOCS, PAGES, ROOT, TOP_LEVEL, read_page
 
 _FENCED = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
@@ -55,7 +55,7 @@ def test_relative_links_and_anchors_resolve(path: Path) -> None:
 
 def quoted_messages() -> Iterator[str]:
     """Yield the node messages that messages.md quotes in the first column of its log line, exit message and readyz tables."""
-    text = page("messages.md")
+    text = read_page("messages.md")
     for heading in ("Log lines", "Exit messages", "readyz"):
         section = text.split(f"\n## {heading}\n", 1)[1].split("\n## ", 1)[0]
         for row in re.findall(r"^\| (`.*?) \| ", section, re.MULTILINE):
@@ -110,7 +110,7 @@ def test_constants_named_in_docs_exist() -> None:
 
 def test_comparison_page_cites_a_source_for_each_claim() -> None:
     """Each table cell about another system must link to a source or say "not found", and every listed source must be cited."""
-    text = page("comparison.md")
+    text = read_page("comparison.md")
     sources = re.findall(r"^\[([\w-]+)\]: https://\S+$", text, re.MULTILINE)
     rows = re.findall(r"^\| (?=\w)(.+) \|$", text, re.MULTILINE)
     answers = [cell for row in rows if row.count(" | ") == 7 for cell in row.split(" | ")[2:]]
@@ -135,7 +135,7 @@ def test_every_dependency_is_listed_in_decisions_page() -> None:
         *project["dependencies"],
         *(item for extra in project["optional-dependencies"].values() for item in extra),
     ]
-    text = page("decisions.md")
+    text = read_page("decisions.md")
     for requirement in wanted:
         name = re.split(r"[<>=;! ]", requirement)[0]
         assert name.startswith("deskraft[") or f"`{name}`" in text, name
@@ -188,7 +188,9 @@ def page_texts(language: str) -> set[str]:
 )
 def test_bold_labels_in_guides_exist_in_web_ui(name: str, language: str) -> None:
     """A guide that quotes an outdated button label would send users looking for a button that does not exist."""
-    english, russian = page(name).split("\n## Что", 1) if name == "privacy.md" else (page(name), page(name))
+    english, russian = (
+        read_page(name).split("\n## Что", 1) if name == "privacy.md" else (read_page(name), read_page(name))
+    )
     quoted = re.findall(r"\*\*(.+?)\*\*", " ".join((english if language == "en" else russian).split()))
     assert quoted
     assert sorted(set(quoted) - page_texts(language)) == []

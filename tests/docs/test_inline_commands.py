@@ -7,7 +7,7 @@ import click
 import pytest
 
 from deskraft.console import main
-from tests.docs.support.docs import DOCS, PAGES, ROOT
+from tests.docs.support.repository import DOCS, PAGES, ROOT
 
 
 def unknown_words(line: str) -> set[str]:

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from scripts.tools.scenarios.__main__ import main as play
-from tests.docs.support.one_booking import ROOT, definition
+from tests.docs.support.repository import ROOT, find_definition
 
 PAGE = ROOT / "docs/internals/one-booking.md"
 # (qualified name, file) for each link such as [`Core.propose`](../../node/raft/core.py)
@@ -16,12 +16,12 @@ LINKS = re.findall(r"\[`([\w.]+)`\]\(\.\./\.\./(\S+?\.py)\)", PAGE.read_text(enc
 
 def test_each_linked_name_is_defined_in_linked_file():
     assert len(LINKS) >= 15
-    assert [link for link in LINKS if definition(*link) is None] == []
+    assert [link for link in LINKS if find_definition(*link) is None] == []
 
 
 def test_renamed_or_moved_function_is_detected():
-    assert definition("Core.no_such_method", "node/raft/core.py") is None
-    assert definition("Core.propose", "node/pipeline.py") is None
+    assert find_definition("Core.no_such_method", "node/raft/core.py") is None
+    assert find_definition("Core.propose", "node/pipeline.py") is None
 
 
 @pytest.mark.system
@@ -31,7 +31,7 @@ def test_scenario_of_page_runs_each_linked_function_of_consensus_and_rules():
         name
         for name, file in LINKS
         if not file.startswith(("api/", "node/member.py"))
-        and isinstance(definition(name, file), ast.FunctionDef)
+        and isinstance(find_definition(name, file), ast.FunctionDef)
     } - {"cancel_booking"}
     called = set()
     sys.setprofile(lambda frame, _event, _arg: called.add(frame.f_code.co_qualname))

@@ -77,7 +77,7 @@ def test_imports_form_no_cycle() -> None:
 
 
 def test_no_module_imports_a_test_module() -> None:
-    """Shared fixtures and builders belong in the `support` package beside the tests."""
+    """Shared builders belong in the `support` package beside the tests, and shared fixtures in `conftest.py`."""
     graph = grimp.build_graph("tests", cache_dir=None)
     test_modules = [name for name in graph.modules if ".test_" in name]
     assert __name__ in test_modules

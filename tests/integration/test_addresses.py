@@ -10,7 +10,7 @@ import pytest
 
 from deskraft.node.config.authority import Authority
 from scripts.tools.cluster.cluster import ended, running_cluster
-from tests.integration.support.backup import booked, deskraft
+from tests.integration.support.clusters import make_sample_bookings, run_deskraft
 
 
 async def test_cluster_runs_on_ipv6_with_tls(tmp_path: Path) -> None:
@@ -23,8 +23,8 @@ async def test_cluster_runs_on_ipv6_with_tls(tmp_path: Path) -> None:
         authority.issue(node_id, ["::1"], 30)
     files = {"cert_file": "certs/{id}.pem", "key_file": "certs/{id}.key", "ca_file": "certs/ca.pem"}
     async with running_cluster(tmp_path, hosts=["[::1]"] * 3, extra={"peer_tls": files}) as cluster:
-        assert len(await booked(cluster)) == 3
-        code, output = await deskraft(cluster, "cluster", "verify", home=tmp_path)
+        assert len(await make_sample_bookings(cluster)) == 3
+        code, output = await run_deskraft(cluster, "cluster", "verify", home=tmp_path)
         assert code == 0, output
         cluster.assert_no_traceback()
 
@@ -52,5 +52,5 @@ async def test_peers_reconnect_after_host_name_changes_address(tmp_path: Path) -
         third.url = third.url.replace("127.0.0.13", "127.0.0.14")
         third.start()
         await cluster.wait_until_ready()
-        await booked(cluster)
+        await make_sample_bookings(cluster)
         await cluster.wait_until_equal()

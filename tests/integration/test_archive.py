@@ -30,7 +30,7 @@ from scripts.tools.cluster.cluster import (
     ProcessCluster,
     running_cluster,
 )
-from tests.integration.support.archive import WAIT_SECONDS, metric_reaches
+from tests.integration.support.clusters import ARCHIVE_SECONDS, wait_for_archive_metric
 
 PASSWORD = "a long pass phrase"
 
@@ -52,7 +52,7 @@ async def everybody_shows(cluster: ProcessCluster, login: str, ids: list[str]) -
     async with Client(cluster.urls) as first:
         await first.login(login, PASSWORD)
         for node in cluster:
-            await metric_reaches(cluster, node, "indexed_rows", 4)
+            await wait_for_archive_metric(cluster, node, "indexed_rows", 4)
             async with Client([node.url], session=first.session) as client:
                 assert [(each.id, each.note) async for each in client.history()] == [
                     (each, f"a note of {login}") for each in ids[::-1]
@@ -75,7 +75,7 @@ async def test_archive_survives_disk_loss_corruption_erasure_and_restore(tmp_pat
             for node in cluster:
                 node.start()
 
-        await cluster.wait_until(is_raised, WAIT_SECONDS, "the version does not rise")
+        await cluster.wait_until(is_raised, ARCHIVE_SECONDS, "the version does not rise")
         ids, users = {}, {}
         start = (clock.now() + timedelta(days=1)).replace(hour=12, minute=0, second=0, microsecond=0)
         for login, seat in (("ada", "A1"), ("bob", "A2")):
@@ -105,7 +105,7 @@ async def test_archive_survives_disk_loss_corruption_erasure_and_restore(tmp_pat
                     backup.write_bytes(await answer.read())
                     return answer.status == 200
 
-            await cluster.wait_until(is_fetched, WAIT_SECONDS, "no backup")
+            await cluster.wait_until(is_fetched, ARCHIVE_SECONDS, "no backup")
             n3.kill()
             shutil.rmtree(n3.data_dir)
             await cluster.wait_for_leader()
@@ -119,7 +119,7 @@ async def test_archive_survives_disk_loss_corruption_erasure_and_restore(tmp_pat
         restart(timedelta())
         await cluster.wait_until_ready()
         for node in (n2, n3):
-            await metric_reaches(cluster, node, "fetched_segments_total", 1)
+            await wait_for_archive_metric(cluster, node, "fetched_segments_total", 1)
         await everybody_shows(cluster, "ada", ids["ada"])
 
         # Erase Ada's account while n3 is down.

@@ -20,7 +20,7 @@ from scripts.tools.cluster.cluster import (
     running_cluster,
     with_constants,
 )
-from tests.integration.support.backup import BACKUP_SECONDS, booked, deskraft
+from tests.integration.support.clusters import BACKUP_SECONDS, make_sample_bookings, run_deskraft
 
 
 async def test_cluster_set_up_without_init_restores_backup_with_old_secret_file(tmp_path: Path) -> None:
@@ -28,9 +28,9 @@ async def test_cluster_set_up_without_init_restores_backup_with_old_secret_file(
     async with running_cluster(tmp_path) as cluster:
 
         async def run(*words: str) -> tuple[int, str]:
-            return await deskraft(cluster, *words, home=tmp_path)
+            return await run_deskraft(cluster, *words, home=tmp_path)
 
-        before = await booked(cluster)
+        before = await make_sample_bookings(cluster)
         await run("login", ADMIN_LOGIN)
         code, output = await run("cluster", "backup", backup)
         assert code == 0 and "Keep a copy" in output, output
@@ -70,14 +70,16 @@ async def test_backup_restore_lists_access_grants_and_optionally_revokes_them(
             )
             feed = await client.open_calendar("hq", names=True)
             kiosk = await client.add_kiosk("hq", "Lobby")
-        await deskraft(cluster, "login", ADMIN_LOGIN, home=tmp_path)
-        code, output = await deskraft(cluster, "cluster", "backup", backup, home=tmp_path)
+        await run_deskraft(cluster, "login", ADMIN_LOGIN, home=tmp_path)
+        code, output = await run_deskraft(cluster, "cluster", "backup", backup, home=tmp_path)
         assert code == 0, output
         cluster.kill_all()
         shutil.rmtree(tmp_path / "data")
 
         options = ["--secret-file", str(tmp_path / "secret"), *(["--revoke-access"] if revoke else [])]
-        code, output = await deskraft(cluster, "cluster", "restore", backup, *config, *options, home=tmp_path)
+        code, output = await run_deskraft(
+            cluster, "cluster", "restore", backup, *config, *options, home=tmp_path
+        )
         mark = " (ended)" if revoke else ""
         assert (
             code == 0
@@ -104,13 +106,13 @@ async def test_destroyed_cluster_is_restored_from_backup(tmp_path: Path) -> None
     home.mkdir()
     backup = tmp_path / "all.backup"
     async with running_cluster(tmp_path) as cluster:
-        before = await booked(cluster)
-        code, output = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
+        before = await make_sample_bookings(cluster)
+        code, output = await run_deskraft(cluster, "cluster", "backup", str(backup), home=home)
         assert code == 1 and "log in" in output.lower(), output
         assert not backup.exists()
-        assert (await deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
+        assert (await run_deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
         config = ["--config", str(tmp_path / "cluster.yml")]
-        code, output = await deskraft(cluster, "init", *config, home=home)
+        code, output = await run_deskraft(cluster, "init", *config, home=home)
         assert code == 0, output
         recovery_key = tmp_path / "recovery.key"
         recovery_key.write_text("\n".join(output.splitlines()[:3]))
@@ -119,13 +121,13 @@ async def test_destroyed_cluster_is_restored_from_backup(tmp_path: Path) -> None
             await node.terminate()
             node.start()
             await cluster.wait_until_ready()
-        code, output = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
+        code, output = await run_deskraft(cluster, "cluster", "backup", str(backup), home=home)
         assert code == 0, output
         assert backup.stat().st_mode & 0o777 == 0o600
         assert not any(secret in backup.read_bytes() for secret in (b"ada-lovelace", b"argon2", b"confirmed"))
-        code, output = await deskraft(cluster, "cluster", "verify", str(backup), home=home)
+        code, output = await run_deskraft(cluster, "cluster", "verify", str(backup), home=home)
         assert code == 1 and "undamaged" in output and "NOT PROVED" in output, output
-        code, output = await deskraft(
+        code, output = await run_deskraft(
             cluster, "cluster", "verify", str(backup), *identity, "--json", home=home
         )
         assert code == 0 and json.loads(output)["examined"][0]["bookings"] == 3, output
@@ -140,11 +142,11 @@ async def test_destroyed_cluster_is_restored_from_backup(tmp_path: Path) -> None
         shutil.move(tmp_path / "data", old)
 
         restore = ["cluster", "restore", str(backup), *config]
-        code, output = await deskraft(cluster, *restore, home=home)
+        code, output = await run_deskraft(cluster, *restore, home=home)
         assert code == 2 and "--identity" in output, output
-        code, output = await deskraft(cluster, *restore, *identity, home=home)
+        code, output = await run_deskraft(cluster, *restore, *identity, home=home)
         assert code == 0, output
-        code, output = await deskraft(cluster, *restore, *identity, home=home)
+        code, output = await run_deskraft(cluster, *restore, *identity, home=home)
         assert code == 1 and "is not empty" in output
         for node in cluster:
             node.start()
@@ -194,36 +196,36 @@ async def test_verify_checks_running_nodes_and_data_directories(tmp_path: Path) 
     home = tmp_path / "home"
     home.mkdir()
     async with running_cluster(tmp_path, extra={"snapshot_every_entries": 6}) as cluster:
-        await booked(cluster)
+        await make_sample_bookings(cluster)
         async with Client(cluster.urls) as client:
             await client.login("ada-lovelace", "a long pass phrase")
             index, digest = client.last_receipt
         await cluster.wait_until_equal()
-        code, output = await deskraft(cluster, "cluster", "verify", home=home)
+        code, output = await run_deskraft(cluster, "cluster", "verify", home=home)
         assert code == 0 and "PROVED: all 3 nodes" in output, output
-        code, output = await deskraft(cluster, "cluster", "receipt", str(index), digest, home=home)
+        code, output = await run_deskraft(cluster, "cluster", "receipt", str(index), digest, home=home)
         assert code == 0, output
-        code, output = await deskraft(cluster, "cluster", "receipt", str(index), "0" * 32, home=home)
+        code, output = await run_deskraft(cluster, "cluster", "receipt", str(index), "0" * 32, home=home)
         assert code == 1 and "NOT PROVED" in output, output
-        code, output = await deskraft(
+        code, output = await run_deskraft(
             cluster, "cluster", "verify", "--data-dir", str(tmp_path / "data"), home=home
         )
         assert code == 1 and output.count("in use by a running node") == 3, output
 
         await cluster["n3"].terminate()
-        code, output = await deskraft(cluster, "cluster", "verify", home=home)
+        code, output = await run_deskraft(cluster, "cluster", "verify", home=home)
         assert code == 1 and "n3 does not answer" in output, output
         for node in (cluster["n1"], cluster["n2"]):
             await node.terminate()
         folders = tmp_path / "data"
-        code, output = await deskraft(cluster, "cluster", "verify", "--data-dir", str(folders), home=home)
+        code, output = await run_deskraft(cluster, "cluster", "verify", "--data-dir", str(folders), home=home)
         assert code == 0 and output.endswith("PROVED.\n"), output
 
         snapshot = max((folders / "n2").glob("snapshot-*.dsk"))
         data = bytearray(snapshot.read_bytes())
         data[len(data) // 2] ^= 1
         snapshot.write_bytes(data)
-        code, output = await deskraft(
+        code, output = await run_deskraft(
             cluster, "cluster", "verify", "--data-dir", str(folders / "n2"), home=home
         )
         assert code == 1 and snapshot.name in output, output
@@ -241,17 +243,17 @@ async def test_scheduled_backups_continue_after_leader_is_killed(tmp_path: Path)
     key = RecoveryKey.generate()
     program = with_constants({"deskraft.node.backup.schedule.POLL_SECONDS": 0.5})
     async with running_cluster(tmp_path, program=program) as cluster:
-        await booked(cluster)
+        await make_sample_bookings(cluster)
         Keyring.add_backup_key(tmp_path / "secret", key.backup_key)
-        assert (await deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
-        code, output = await deskraft(cluster, "cluster", "reload", home=home)
+        assert (await run_deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
+        code, output = await run_deskraft(cluster, "cluster", "reload", home=home)
         assert code == 0 and output.count("applied secret") == 3, output
 
         async def comes() -> bool:
             return bool(backups_in(folder))
 
         plan = ["--every", "1d", "--keep", "3", "--to", str(folder)]
-        code, output = await deskraft(cluster, "cluster", "backups", *plan, home=home)
+        code, output = await run_deskraft(cluster, "cluster", "backups", *plan, home=home)
         assert code == 0 and f"every 24 h into {folder}" in output, output
         await cluster.wait_until(comes, BACKUP_SECONDS, "no backup comes")
         (first,) = backups_in(folder)

@@ -18,8 +18,8 @@ from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from scripts.tools.cluster.cluster import running_cluster, with_constants
 from scripts.tools.servers import s3_server
-from tests.integration.support.backup import BACKUP_SECONDS, booked, deskraft
-from tests.node.support.scheduled_backups import HOUR_MS, KEY, FakeHost, made
+from tests.integration.support.clusters import BACKUP_SECONDS, make_sample_bookings, run_deskraft
+from tests.node.support.fakes import HOUR_MS, KEY, FakeBackupHost, backup_schedule
 
 
 def credentials(path: Path, secret: str) -> Path:
@@ -53,8 +53,8 @@ async def seeded_and_drilled(folder: Path, to: str, **extra: object) -> None:
     ]
     program = with_constants({"deskraft.node.backup.schedule.POLL_SECONDS": 0.5})
     async with running_cluster(folder, extra=extra, program=program) as cluster:
-        await booked(cluster)
-        code, output = await deskraft(cluster, *drill, home=folder)
+        await make_sample_bookings(cluster)
+        code, output = await run_deskraft(cluster, *drill, home=folder)
         assert code == 1 and "there is no scheduled backup" in output, output
         Keyring.add_backup_key(folder / "secret", KEY.backup_key)
         document = yaml.safe_load((folder / "cluster.yml").read_text())
@@ -68,10 +68,10 @@ async def seeded_and_drilled(folder: Path, to: str, **extra: object) -> None:
             return any("event=backup-written" in line for node in cluster for line in node.last_run())
 
         await cluster.wait_until(written, BACKUP_SECONDS, "no backup comes")
-        code, output = await deskraft(cluster, *drill, home=folder)
+        code, output = await run_deskraft(cluster, *drill, home=folder)
         assert code == 0 and "; 3 bookings;" in output and "started, read and written to" in output, output
         (folder / "key").write_text(RecoveryKey.generate().text)
-        code, output = await deskraft(cluster, *drill, home=folder)
+        code, output = await run_deskraft(cluster, *drill, home=folder)
         assert code == 1 and "NOT PROVED" in output, output
         cluster.assert_no_traceback()
 
@@ -89,9 +89,9 @@ async def test_schedule_in_config_file_writes_restorable_backups_to_s3(tmp_path:
 
 @pytest.mark.nightly
 async def test_s3_keeps_newest_backups_and_reports_wrong_secret(tmp_path: Path, s3: S3Config) -> None:
-    ground = FakeHost()
+    ground = FakeBackupHost()
     ground.state.backup_schedule = [BackupSchedule(60, 2, "s3://backups")]
-    backups = made(ground, KEY)
+    backups = backup_schedule(ground, KEY)
     backups.use(replace(s3, credentials_file=credentials(tmp_path / "wrong", "not-the-secret")))
     await backups.turn()
     assert "SignatureDoesNotMatch" in backups.trouble and "not-the-secret" not in backups.trouble

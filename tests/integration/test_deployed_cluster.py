@@ -28,7 +28,7 @@ from scripts.tools.cluster.cluster import READY_SECONDS, ROOT, NodeProcess, Proc
 from scripts.tools.servers import names as host_names
 from scripts.tools.servers.names import name_of, private_names
 from scripts.tools.servers.proxies import NAME, configuration, proxy
-from tests.integration.support.proxy import installed
+from tests.integration.support.proxies import installed
 
 IDS = ["n1", "n2", "n3"]
 HTTPS_PORT = 443

@@ -7,15 +7,15 @@ from pathlib import Path
 
 from scripts.tools.cluster.cluster import ADMIN_PASSWORD, running_cluster
 from scripts.tools.release import fixtures
-from tests.integration.support.backup import booked, deskraft
+from tests.integration.support.clusters import make_sample_bookings, run_deskraft
 
 
 async def test_doctor_reports_dead_node_and_support_bundle_omits_secrets(tmp_path: Path) -> None:
     home = tmp_path / "home"
     home.mkdir()
     async with running_cluster(tmp_path) as cluster:
-        await booked(cluster)
-        code, output = await deskraft(cluster, "cluster", "doctor", "--json", home=home)
+        await make_sample_bookings(cluster)
+        code, output = await run_deskraft(cluster, "cluster", "doctor", "--json", home=home)
         body = json.loads(output)
         assert code == 1 and list(body["nodes"]) == ["n1", "n2", "n3"], output
         found = [(each["member"], each["about"]) for each in body["findings"]]
@@ -25,11 +25,11 @@ async def test_doctor_reports_dead_node_and_support_bundle_omits_secrets(tmp_pat
         assert unsafe <= {about for _, about in found} <= {"secret", "disk", "memory", "files", *unsafe}
 
         cluster["n3"].kill()
-        code, output = await deskraft(cluster, "cluster", "doctor", home=home)
+        code, output = await run_deskraft(cluster, "cluster", "doctor", home=home)
         assert code == 1 and f"FAULT  n3: does not answer at {cluster['n3'].url}" in output, output
 
         packed = tmp_path / "help.tar.gz"
-        code, output = await deskraft(
+        code, output = await run_deskraft(
             cluster, "cluster", "support", str(packed), "--config", str(tmp_path / "cluster.yml"),
             "--log", str(cluster["n1"].log), home=home,
         )  # fmt: skip
@@ -48,7 +48,7 @@ async def test_doctor_reports_dead_node_and_support_bundle_omits_secrets(tmp_pat
 
         assert "no majority" not in texts["findings.txt"]
         cluster["n2"].kill()
-        code, output = await deskraft(cluster, "cluster", "doctor", home=home)
+        code, output = await run_deskraft(cluster, "cluster", "doctor", home=home)
         assert code == 1 and output.startswith("FAULT  there is no majority: of 3 voters, n2 and n3"), output
         assert "deskraft cluster recover" in output
 

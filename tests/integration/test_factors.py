@@ -14,7 +14,7 @@ from deskraft.client._async_client import Client
 from deskraft.client.errors import Refused
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
-from tests.integration.support.backup import deskraft
+from tests.integration.support.clusters import run_deskraft
 
 PATIENCE_SECONDS = 60.0
 
@@ -71,7 +71,7 @@ async def test_totp_works_after_restore_with_different_secret(tmp_path: Path) ->
     )
 
     async def run(*words: str) -> str:
-        status, output = await deskraft(cluster, *words, *config, home=tmp_path)
+        status, output = await run_deskraft(cluster, *words, *config, home=tmp_path)
         assert status == 0, output
         return output
 

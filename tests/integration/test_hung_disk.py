@@ -17,7 +17,7 @@ from scripts.tools.chaos.faults.stage import FOR_EVER, missing_tracing, traced
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess, running_cluster
 from scripts.tools.cluster.raw import Raw
-from tests.integration.support.archive import metric_reaches
+from tests.integration.support.clusters import wait_for_archive_metric
 
 ROUTES = "pwritev2,fdatasync,fsync"
 REPLACED_SECONDS = 3.0
@@ -75,7 +75,7 @@ async def test_node_with_hung_disk_loses_leadership_and_exits(tmp_path: Path) ->
         await cluster.wait_until_equal()
 
 
-@pytest.mark.nightly  # The regular suite covers this in tests/api/test_watchdog.py.
+@pytest.mark.nightly  # The regular suite covers this in tests/api/server/test_watchdog.py.
 async def test_node_with_archive_and_hung_disk_exits_without_watchdog(tmp_path: Path) -> None:
     """Closing the archive index syncs it on a thread, and the interpreter must not wait for that hung thread at exit."""
     clock = Clock(tmp_path)
@@ -90,7 +90,7 @@ async def test_node_with_archive_and_hung_disk_exits_without_watchdog(tmp_path: 
                 node.start()
             await cluster.wait_until_ready()
             await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
-        await metric_reaches(cluster, node, "indexed_rows", 1)
+        await wait_for_archive_metric(cluster, node, "indexed_rows", 1)
         async with traced(node.pid, ROUTES, FOR_EVER):
             node.terminate_nowait()
             await _exit_requested(node)

@@ -16,9 +16,9 @@ from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.servers.receiver import receiving
-from tests.api.support.keys import verified
-from tests.api.support.service_accounts import GRANT, form_of
-from tests.integration.support.backup import deskraft
+from tests.api.support.accounts import client_credentials_form, verified_claims
+from tests.api.support.paths import TOKEN_GRANT
+from tests.integration.support.clusters import run_deskraft
 
 
 @pytest.mark.nightly
@@ -34,7 +34,7 @@ async def test_keys_and_service_accounts_survive_secret_changes(tmp_path: Path) 
     ):
 
         async def run(words: str) -> Any:
-            code, output = await deskraft(cluster, *words.split(), home=tmp_path)
+            code, output = await run_deskraft(cluster, *words.split(), home=tmp_path)
             assert code == 0, output
             return json.loads(output) if "--json" in words else output
 
@@ -44,7 +44,9 @@ async def test_keys_and_service_accounts_survive_secret_changes(tmp_path: Path) 
         await run("service add lobby")
         made = await run("token create Display --service lobby --scope bookings:read --space hq --json")
         hook = await run(f"webhook add {receiver.url} --type deskraft.session --json")
-        token = (await (await http.post(cluster.urls[0] + GRANT, data=form_of(made))).json())["access_token"]
+        token = (
+            await (await http.post(cluster.urls[0] + TOKEN_GRANT, data=client_credentials_form(made))).json()
+        )["access_token"]
         old, new = secret.read_text().strip(), "n" * 40
         for lines in ((old, new), (new, old), (new,)):
             await run(f"login {ADMIN_LOGIN}")
@@ -53,7 +55,7 @@ async def test_keys_and_service_accounts_survive_secret_changes(tmp_path: Path) 
         assert (await run("key list")).count("current") == 2
         (await cluster.wait_for_leader()).kill()
         await run("key rotate")
-        assert verified(token, await run("key public --json"))["scope"] == "bookings:read"
+        assert verified_claims(token, await run("key public --json"))["scope"] == "bookings:read"
         for node in (each for each in cluster if each.alive):
             async with http.get(
                 f"{node.url}/api/v1/me", headers={"Authorization": f"Bearer {token}"}

@@ -18,7 +18,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
-from tests.integration.support.archive import WAIT_SECONDS, metric_reaches
+from tests.integration.support.clusters import ARCHIVE_SECONDS, wait_for_archive_metric
 
 
 @pytest.mark.timeout(300)
@@ -43,7 +43,7 @@ async def test_declaring_damaged_archive_segment_lost_unblocks_new_node_and_back
         await start_all()
         async with Client(cluster.urls) as admin:
             await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
-            await metric_reaches(cluster, n1, "rows", 1)
+            await wait_for_archive_metric(cluster, n1, "rows", 1)
             await admin.write_snapshot(n1.url)
             with pytest.raises(Refused, match="is intact"):
                 await admin.give_up_segment(0)
@@ -64,11 +64,11 @@ async def test_declaring_damaged_archive_segment_lost_unblocks_new_node_and_back
             await cluster.wait_for_leader()
             await admin.replace_member("n3")
             n3.start()
-            await metric_reaches(cluster, n3, "missing_rows", 1)
+            await wait_for_archive_metric(cluster, n3, "missing_rows", 1)
             assert (await admin.give_up_segment(0)).lost_rows == 1
-            await cluster.wait_until_ready(timeout_seconds=WAIT_SECONDS)
+            await cluster.wait_until_ready(timeout_seconds=ARCHIVE_SECONDS)
             for node in cluster:
-                await metric_reaches(cluster, node, "damaged_segments", 0)
+                await wait_for_archive_metric(cluster, node, "damaged_segments", 0)
                 async with Client([node.url], session=admin.session) as client:
                     assert [each.id async for each in client.history()] == [live.id]
             await fetch(admin, backup)

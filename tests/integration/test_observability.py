@@ -26,8 +26,7 @@ from scripts.tools.cluster.cluster import (
     running_cluster,
 )
 from scripts.tools.servers.receiver import receiving
-from tests.integration.support.backup import booked
-from tests.integration.support.reload import reloaded_by_signal
+from tests.integration.support.clusters import make_sample_bookings, reload_by_signal
 
 ADA = {"login": "ada", "password": "a long pass phrase"}
 KEY = "the-key-of-the-page"
@@ -73,7 +72,7 @@ async def test_request_id_appears_in_all_node_logs_and_in_trace(tmp_path: Path) 
             assert not lines(cluster["n1"], level="debug")
             file = tmp_path / "cluster.yml"
             file.write_text(file.read_text(encoding="utf-8") + "log_level: debug\n", encoding="utf-8")
-            await reloaded_by_signal(cluster, "log_level")
+            await reload_by_signal(cluster, "log_level")
             name, index = await registered(cluster)
 
             def trace() -> list[Any]:
@@ -114,7 +113,7 @@ async def test_all_histograms_record_and_connection_limits_are_enforced(tmp_path
         async with Client(cluster.urls) as admin:
             await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             await admin.webhooks.create(receiver.url)
-            await booked(cluster)
+            await make_sample_bookings(cluster)
 
             async def counted() -> bool:
                 text = "".join([await admin.metrics(url) for url in cluster.urls])

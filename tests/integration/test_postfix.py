@@ -13,7 +13,7 @@ from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.transports import Delivered, Rejected, Retry
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.servers.postfix import WAIT_SECONDS, Postfix, running_postfix
-from tests.node.transports.support.smtp import MAIL, client_of
+from tests.node.transports.support.mail import MAIL, smtp_client
 
 SENDER = "desk@example.org"
 REFUSE_SENDER = "smtpd_sender_restrictions = reject"
@@ -32,7 +32,7 @@ def settings_for(server: Postfix) -> Smtp:
     ],
 )
 async def test_refusal_of_the_sender_or_client_makes_all_emails_wait(setting: str) -> None:
-    async with running_postfix(setting) as server, client_of(settings_for(server)) as client:
+    async with running_postfix(setting) as server, smtp_client(settings_for(server)) as client:
         result = await client.send("user@example.org", MAIL)
     assert isinstance(result, Retry) and result.away
     assert "refuses the sender" in result.why
@@ -44,7 +44,7 @@ async def test_refusal_of_one_recipient_holds_up_no_other_email() -> None:
         "insiders = check_sender_access static:reject\n"
         "smtpd_recipient_restrictions = check_recipient_access inline:{all@example.org=insiders}"
     )
-    async with running_postfix(protected_list) as server, client_of(settings_for(server)) as client:
+    async with running_postfix(protected_list) as server, smtp_client(settings_for(server)) as client:
         assert isinstance(await client.send("gone@example.org", MAIL), Rejected)
         for address, reply in (
             ("all@example.org", "Sender address rejected"),

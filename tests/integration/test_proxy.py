@@ -31,7 +31,7 @@ from scripts.tools.servers.proxies import (
     configuration,
     proxy,
 )
-from tests.integration.support.proxy import PATIENCE_SECONDS, SLOW_SECONDS, installed, status_of
+from tests.integration.support.proxies import PATIENCE_SECONDS, SLOW_SECONDS, installed, status_of
 
 PROXIES = [
     "nginx",

@@ -13,7 +13,7 @@ import pytest
 
 from scripts.tools.ports import free_ports
 from scripts.tools.servers.proxies import certificates, configuration, proxy
-from tests.integration.support.proxy import SLOW_SECONDS, installed, status_of
+from tests.integration.support.proxies import SLOW_SECONDS, installed, status_of
 
 PROXIES = ["nginx", *(pytest.param(name, marks=pytest.mark.nightly) for name in ("caddy", "haproxy"))]
 PICTURE = "/api/v1/admin/spaces/hq/picture"  # A route with the long timeout.

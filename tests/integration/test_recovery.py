@@ -12,7 +12,7 @@ from deskraft.client.receipts import compare
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
-from tests.integration.support.backup import booked, deskraft
+from tests.integration.support.clusters import make_sample_bookings, run_deskraft
 
 INVITATIONS = "/api/v1/admin/invitations"
 TOKEN = {"name": "Script", "scopes": ["bookings:read"]}
@@ -22,7 +22,7 @@ async def test_cluster_is_recovered_from_sole_survivor(tmp_path: Path) -> None:
     home = tmp_path / "home"
     home.mkdir()
     async with running_cluster(tmp_path) as cluster:
-        before = await booked(cluster)
+        before = await make_sample_bookings(cluster)
         async with Client(cluster.urls) as client:
             await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             await client.send("POST", INVITATIONS, {}, dict)
@@ -38,10 +38,10 @@ async def test_cluster_is_recovered_from_sole_survivor(tmp_path: Path) -> None:
         recover = [
             "cluster", "recover", "--config", str(tmp_path / "cluster.yml"), "--from", str(survivor.data_dir),
         ]  # fmt: skip
-        code, output = await deskraft(cluster, *recover, "--yes", home=home)
+        code, output = await run_deskraft(cluster, *recover, "--yes", home=home)
         assert code == 1 and "in use by a running node" in output and len(output.splitlines()) == 1, output
         survivor.kill()
-        code, output = await deskraft(cluster, *recover, "--yes", home=home)
+        code, output = await run_deskraft(cluster, *recover, "--yes", home=home)
         assert (
             code == 1
             and "the cluster test is still running: n2 at" in output
@@ -50,13 +50,13 @@ async def test_cluster_is_recovered_from_sole_survivor(tmp_path: Path) -> None:
 
         for node in lost:
             node.kill()
-        code, output = await deskraft(cluster, *recover, "--yes", home=home)
+        code, output = await run_deskraft(cluster, *recover, "--yes", home=home)
         assert code == 1 and "nothing is lost: n1 and n2 and n3 are a majority" in output, output
         shutil.move(lost[0].data_dir, tmp_path / "found-later")
         shutil.rmtree(lost[1].data_dir)
 
         # Without --yes, the command only reports and changes nothing.
-        code, output = await deskraft(cluster, *recover, home=home)
+        code, output = await run_deskraft(cluster, *recover, home=home)
         assert (
             code == 1
             and f"ends with entry {index} " in output
@@ -64,7 +64,7 @@ async def test_cluster_is_recovered_from_sole_survivor(tmp_path: Path) -> None:
         ), output
         assert "ENDED: all sessions, access tokens" in output and "invitations" in output, output
         assert [folder.name for folder in (tmp_path / "data").iterdir()] == ["n1"]
-        code, output = await deskraft(cluster, *recover, "--yes", "--json", home=home)
+        code, output = await run_deskraft(cluster, *recover, "--yes", "--json", home=home)
         assert code == 0, output
         body = json.loads(output)
         assert (body["survivor"], body["index"], body["lost_members"]) == ("n1", index, ["n2", "n3"])

@@ -16,7 +16,7 @@ from scripts.tools.cluster.cluster import (
     NodeProcess,
     running_cluster,
 )
-from tests.integration.support.reload import NEW, reloaded_by_signal
+from tests.integration.support.clusters import NEW_SECRET_LINE, reload_by_signal
 
 BEHIND_A_PROXY = {"X-Forwarded-For": "192.0.2.7"}
 
@@ -30,13 +30,13 @@ async def test_secret_rotation_keeps_users_logged_in(tmp_path: Path) -> None:
         async with Client(first.url) as ada, Client(second.url) as late:
             await ada.register("ada", "a long pass phrase")
             await ada.login("ada", "a long pass phrase")
-            for lines in (f"{old}\n{NEW}\n", f"{NEW}\n{old}\n"):
+            for lines in (f"{old}\n{NEW_SECRET_LINE}\n", f"{NEW_SECRET_LINE}\n{old}\n"):
                 secret.write_text(lines, encoding="utf-8")
-                await reloaded_by_signal(cluster, "secret")
+                await reload_by_signal(cluster, "secret")
                 assert (await ada.me()).login == "ada"
             await late.login("ada", "a long pass phrase")
-            secret.write_text(f"{NEW}\n", encoding="utf-8")
-            await reloaded_by_signal(cluster, "secret")
+            secret.write_text(f"{NEW_SECRET_LINE}\n", encoding="utf-8")
+            await reload_by_signal(cluster, "secret")
             assert (await late.me()).login == "ada", "her token was made by the line that is left"
         assert await third.terminate() == 0
         third.start()

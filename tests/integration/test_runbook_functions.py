@@ -9,7 +9,7 @@ from pathlib import Path
 from deskraft.node.config.authority import Authority
 from scripts.tools.cluster.cluster import ROOT, running_cluster
 from scripts.tools.servers.proxies import certificates
-from tests.integration.support.proxy import installed
+from tests.integration.support.proxies import installed
 
 
 async def test_each_refreshes_members_despite_company_ca_or_warns(tmp_path: Path) -> None:

@@ -27,11 +27,11 @@ from scripts.tools.ports import free_ports
 from scripts.tools.servers.nats_server import nats_server
 from scripts.tools.servers.receiver import receiving
 from scripts.tools.servers.syslog_server import received, rsyslog
-from tests.integration.support.webhooks_and_broker import until
-from tests.node.transports.support.broker import delivery
+from tests.integration.support.clusters import wait_until
+from tests.node.transports.support.deliveries import broker_delivery
 
 CLOUD = {"type": "deskraft.security.not-me", "time": "2027-01-15T08:00:00.005Z", "data": {"a": "я\n9 <1>"}}
-REPORT = replace(delivery(1), cloud=CLOUD)
+REPORT = replace(broker_delivery(1), cloud=CLOUD)
 TEXT = r'{"a":"\u044f\n9 <1>"}'
 # No script installs rsyslog automatically, because it would become the machine's system logger.
 needs_rsyslog = pytest.mark.skipif(not shutil.which("rsyslogd"), reason="apt-get install rsyslog-gnutls")
@@ -71,8 +71,8 @@ async def test_syslog_delivery_works_with_mutual_tls(tmp_path: Path) -> None:
         return bool(received(tmp_path))
 
     async with rsyslog(tmp_path, port, tls=True):
-        await until(lambda: is_sent(NatsTls(ca, cert, key)), "sent")
-        await until(is_written, "written")
+        await wait_until(lambda: is_sent(NatsTls(ca, cert, key)), "sent")
+        await wait_until(is_written, "written")
         assert received(tmp_path)[0] == ["1", "authpriv.warning", "demo", "deskraft", "not-me", TEXT]
         assert not await is_sent(NatsTls(None, cert, key)), "the server is not trusted"
         for _ in range(20):
@@ -110,7 +110,7 @@ async def test_syslog_nats_and_webhook_get_security_log_despite_failures(tmp_pat
                 return at_rsyslog() == records
 
             async with rsyslog(tmp_path, port):
-                await until(has_all, "rsyslog has caught up", 90)
+                await wait_until(has_all, "rsyslog has caught up", 90)
             assert not verify(at_rsyslog(), [await admin.security_receipt()], datetime.now(UTC)).problems
             async with await nats.connect(broker.url) as connection:
                 stream = await connection.jetstream().subscribe("deskraft.test.security.>", stream="DESKRAFT")

@@ -13,7 +13,7 @@ from deskraft.client._async_client import Client
 from deskraft.client.errors import Refused
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ended, patched, running_cluster
 from scripts.tools.release import wheel
-from tests.integration.support.backup import booked
+from tests.integration.support.clusters import make_sample_bookings
 
 PLANTED = """
 import time
@@ -78,7 +78,7 @@ async def test_recover_command_can_skip_log_entry_that_crashes_every_node(tmp_pa
         first = (wheel.install(file, tmp_path / "released")[0], "-I", str(older))
     start = (datetime.now(UTC) + timedelta(days=4)).replace(hour=9, minute=0, second=0, microsecond=0)
     async with running_cluster(tmp_path, program=(*first, "node")) as cluster, Client(cluster.urls) as ada:
-        before = await booked(cluster)
+        before = await make_sample_bookings(cluster)
         await ada.login("ada-lovelace", "a long pass phrase")
         token = (await ada.people.make_token("script", ["bookings:read"])).token
         poison = asyncio.create_task(ada.book("hq", "A13", start, key="poison"))

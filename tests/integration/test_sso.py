@@ -23,7 +23,7 @@ from scripts.tools.cluster.cluster import (
 )
 from scripts.tools.ports import free_ports
 from tests.api.identity_provider import OIDC, Visitor
-from tests.integration.support.reload import NEW, reloaded_by_signal
+from tests.integration.support.clusters import NEW_SECRET_LINE, reload_by_signal
 
 SECRET = "a secret: with + and %"
 PATIENCE_SECONDS = 90
@@ -105,15 +105,15 @@ async def test_sso_login_completes_on_another_node_after_key_rotation_and_failov
         secret = tmp_path / "secret"
         old = secret.read_text(encoding="utf-8").strip()
         await logged_in(cluster, cluster.urls[0], cluster.urls[1], at_provider)
-        secret.write_text(f"{old}\n{NEW}\n", encoding="utf-8")
-        await reloaded_by_signal(cluster, "secret")
+        secret.write_text(f"{old}\n{NEW_SECRET_LINE}\n", encoding="utf-8")
+        await reload_by_signal(cluster, "secret")
 
         async def is_resealed() -> bool:
             return any("event=secret-resealed" in line for node in cluster for line in node.last_run())
 
         await cluster.wait_until(is_resealed, PATIENCE_SECONDS, "the client secret is not sealed anew")
-        secret.write_text(f"{NEW}\n", encoding="utf-8")
-        await reloaded_by_signal(cluster, "secret")
+        secret.write_text(f"{NEW_SECRET_LINE}\n", encoding="utf-8")
+        await reload_by_signal(cluster, "secret")
         (await cluster.wait_for_leader()).kill()
         one, other = (node.url for node in cluster if node.alive)
         await logged_in(cluster, one, other, at_provider)

@@ -30,7 +30,7 @@ from scripts.tools.cluster.cluster import (
 )
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from scripts.tools.servers.receiver import Behaviour, Received, Receiver, hang, receiving, responding
-from tests.integration.support.webhooks_and_broker import until
+from tests.integration.support.clusters import wait_until
 
 NOTICE_SECONDS = 60.0  # The first retry comes within 6 s, and the second within 18 s.
 SHORT_PAUSES = """
@@ -161,7 +161,7 @@ async def _bad_responses(booker: Booker, admin: Client, receiver: Receiver, hook
         found = await admin.webhooks.get(hook.id)
         return found.waiting == 0 and found.troubled_since is None
 
-    await until(healed, "what failed was tried again", NOTICE_SECONDS)
+    await wait_until(healed, "what failed was tried again", NOTICE_SECONDS)
     assert {each.path for each in receiver.received} == {"/hook"}, "a redirect is not followed"
     assert (await admin.webhooks.get(hook.id)).dead_letters == 0
 
@@ -206,7 +206,7 @@ async def _gone_and_resumed(booker: Booker, admin: Client, receiver: Receiver, h
     async def disabled() -> bool:
         return (await admin.webhooks.get(hook.id)).state == "disabled"
 
-    await until(disabled, "410 disables")
+    await wait_until(disabled, "410 disables")
     later = await booker.book(2)
     receiver.behave = None
     seen = b"\n".join(each.body for each in receiver.received)
@@ -252,7 +252,7 @@ async def _check(
         async def caught_up() -> bool:
             return (await stream.stream_info("DESKRAFT")).state.messages >= len(feed)
 
-        await until(caught_up, "the broker has every event", NOTICE_SECONDS)
+        await wait_until(caught_up, "the broker has every event", NOTICE_SECONDS)
         count = (await stream.stream_info("DESKRAFT")).state.messages
         messages = [await stream.get_msg("DESKRAFT", seq) for seq in range(1, count + 1)]
     finally:

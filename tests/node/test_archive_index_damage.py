@@ -18,9 +18,7 @@ from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView
 from scripts.tools.model.builders import FREE_CELL, SEATS
-from tests.node.support.archive import archive, disk
-
-__all__ = ["disk"]
+from tests.node.support.storage import write_archive
 
 
 @pytest.fixture(autouse=True)
@@ -30,7 +28,7 @@ def no_syncs(monkeypatch: pytest.MonkeyPatch) -> None:
     )
 
 
-def responses(disk: RealDisk, view: ArchiveView) -> object:
+def responses(archive_disk: RealDisk, view: ArchiveView) -> object:
     """Open the index and return the results of every kind of search. If damage is detected, rebuild the index once and retry."""
 
     def search(index: Index) -> object:
@@ -43,7 +41,7 @@ def responses(disk: RealDisk, view: ArchiveView) -> object:
             (index.rows, index.hash, index.redactions),
         )
 
-    with closing(Indexer(disk, disk.path)) as indexer:
+    with closing(Indexer(archive_disk, archive_disk.path)) as indexer:
         indexer.step(view, True)
         try:
             return indexer.search(view, search)
@@ -53,29 +51,29 @@ def responses(disk: RealDisk, view: ArchiveView) -> object:
 
 
 def test_index_of_earlier_release_is_rebuilt_without_warning(
-    disk: RealDisk, caplog: pytest.LogCaptureFixture
+    archive_disk: RealDisk, caplog: pytest.LogCaptureFixture
 ) -> None:
-    view = archive(disk)
-    expected = responses(disk, view)
-    remove(disk.path / INDEX_NAME)
+    view = write_archive(archive_disk)
+    expected = responses(archive_disk, view)
+    remove(archive_disk.path / INDEX_NAME)
     # The index schema of commit a0419170.
-    with closing(sqlite3.connect(disk.path / INDEX_NAME)) as earlier, earlier:
+    with closing(sqlite3.connect(archive_disk.path / INDEX_NAME)) as earlier, earlier:
         earlier.execute("CREATE TABLE mark (format, origin, count, hash, redactions)")
         earlier.execute("INSERT INTO mark VALUES (3, ?, 1, ?, 0)", view.hashes[:1] * 2)
     with caplog.at_level(logging.INFO, "deskraft.archive"):
-        assert responses(disk, view) == expected
+        assert responses(archive_disk, view) == expected
     assert [record.levelname for record in caplog.records] == ["INFO"] and "another release" in caplog.text
 
 
-def wrong_results(disk: RealDisk, flips: int) -> int:
+def wrong_results(archive_disk: RealDisk, flips: int) -> int:
     """Flip one random bit of the index `flips` times, and return how many flips changed a search result.
 
     The damaged index lacks the archive's last row, so that it is written to as well as read.
     """
-    path, rng = disk.path / INDEX_NAME, random.Random(1)
-    responses(disk, archive(disk, "abcde"))
-    intact, view = path.read_bytes(), archive(disk)
-    expected = responses(disk, view)
+    path, rng = archive_disk.path / INDEX_NAME, random.Random(1)
+    responses(archive_disk, write_archive(archive_disk, "abcde"))
+    intact, view = path.read_bytes(), write_archive(archive_disk)
+    expected = responses(archive_disk, view)
     used, wrong = [at for at, byte in enumerate(intact) if byte], 0
     schema = [at for at in used if at < 4096]
     for number in range(flips):
@@ -83,7 +81,7 @@ def wrong_results(disk: RealDisk, flips: int) -> int:
         data[rng.choice(used[len(schema) :] if number % 4 else schema)] ^= 1 << rng.randrange(8)
         remove(path)
         path.write_bytes(data)
-        wrong += responses(disk, view) != expected
+        wrong += responses(archive_disk, view) != expected
     return wrong
 
 
@@ -91,13 +89,13 @@ def wrong_results(disk: RealDisk, flips: int) -> int:
 @pytest.mark.parametrize(
     "flips", [300, pytest.param(10_000, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
 )
-def test_index_bit_flip_never_fails_startup_or_changes_results(disk: RealDisk, flips: int) -> None:
-    assert wrong_results(disk, flips) == 0
+def test_index_bit_flip_never_fails_startup_or_changes_results(archive_disk: RealDisk, flips: int) -> None:
+    assert wrong_results(archive_disk, flips) == 0
 
 
 @pytest.mark.system
 def test_bit_flips_change_results_if_index_copies_are_not_compared(
-    disk: RealDisk, monkeypatch: pytest.MonkeyPatch
+    archive_disk: RealDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(mirrored, "_require_equal", lambda *_: None)
-    assert wrong_results(disk, 60) > 0
+    assert wrong_results(archive_disk, 60) > 0

@@ -23,7 +23,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, SEATS, World
 from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
 from scripts.tools.small_limits import limited
-from tests.statemachine.support.lost_segments import log_in_again
+from tests.statemachine.support.accounts import renew_admin_session
 
 FIRST, LAST = segments.name_of(0), segments.name_of(1)
 CHUNK_BYTES = 50
@@ -247,7 +247,7 @@ def test_erased_user_is_removed_again_from_segment_restored_from_older_copy() ->
 
 def give_up(member: Member, segment: int) -> None:
     member.world.do(RaiseVersion(3))
-    log_in_again(member.world)
+    renew_admin_session(member.world)
     assert member.world.do(GiveUpSegment(segment), session="s-root").ok
 
 

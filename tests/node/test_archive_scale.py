@@ -22,9 +22,8 @@ from deskraft.node.sequences import Pause, Sequence
 from deskraft.node.storage.disk import WRITEBACK_BYTES, RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction
 from scripts.tools.chaos.faults.stage import _faketime
-from tests.node.support.archive import archive, disk
+from tests.node.support.storage import write_archive
 
-__all__ = ["disk"]
 ANN, BOB = map(columns.person_key, ("ann", "bob"))
 
 
@@ -43,14 +42,14 @@ def people(indexer: Indexer, view: ArchiveView) -> list[int]:
     ],
 )
 def test_erased_user_is_hidden_in_report_data_at_once_and_later_removed_from_disk(
-    disk: RealDisk, redaction: Redaction, left: list[int]
+    archive_disk: RealDisk, redaction: Redaction, left: list[int]
 ) -> None:
     def remembers() -> bool:
-        return any(array("q", [ANN]).tobytes() in disk.read(name) for name in disk.names())
+        return any(array("q", [ANN]).tobytes() in archive_disk.read(name) for name in archive_disk.names())
 
-    with closing(Indexer(disk, disk.path)) as indexer:
-        indexer.step(archive(disk, "abc"), True)
-        indexer.step(view := archive(disk), True)
+    with closing(Indexer(archive_disk, archive_disk.path)) as indexer:
+        indexer.step(write_archive(archive_disk, "abc"), True)
+        indexer.step(view := write_archive(archive_disk), True)
         assert people(indexer, view) == [ANN, BOB] * 2
         view = view._replace(redaction=redaction)
         assert (people(indexer, view), remembers()) == (left, True)
@@ -58,10 +57,10 @@ def test_erased_user_is_hidden_in_report_data_at_once_and_later_removed_from_dis
         assert (people(indexer, view), remembers()) == (left, False)
 
 
-def test_damaged_report_column_raises_and_is_rebuilt(disk: RealDisk) -> None:
-    with closing(Indexer(disk, disk.path)) as indexer:
-        indexer.step(view := archive(disk), True)
-        with closing(sqlite3.connect(disk.path / INDEX_NAME)) as other, other:
+def test_damaged_report_column_raises_and_is_rebuilt(archive_disk: RealDisk) -> None:
+    with closing(Indexer(archive_disk, archive_disk.path)) as indexer:
+        indexer.step(view := write_archive(archive_disk), True)
+        with closing(sqlite3.connect(archive_disk.path / INDEX_NAME)) as other, other:
             ((data,),) = other.execute("SELECT data FROM batches")
             other.execute("UPDATE batches SET data = ?", (data[:-4] + b"rot!",))
         with pytest.raises(StorageError, match="damaged"):
@@ -70,9 +69,14 @@ def test_damaged_report_column_raises_and_is_rebuilt(disk: RealDisk) -> None:
         assert people(indexer, view) == [ANN, BOB] * 2
 
 
-def test_segment_sender_is_rate_limited_only_under_load(disk: RealDisk) -> None:
-    view, data, got, pauses = archive(disk), bytes(range(256)) * 8192, bytearray(), list[float]()
-    segments.write(disk, 0, data)
+def test_segment_sender_is_rate_limited_only_under_load(archive_disk: RealDisk) -> None:
+    view, data, got, pauses = (
+        write_archive(archive_disk),
+        bytes(range(256)) * 8192,
+        bytearray(),
+        list[float](),
+    )
+    segments.write(archive_disk, 0, data)
 
     def send(_: str, message: Message) -> None:
         assert isinstance(message, ArchiveChunk)
@@ -87,7 +91,7 @@ def test_segment_sender_is_rate_limited_only_under_load(disk: RealDisk) -> None:
                 else:
                     result = work.task()
 
-    sender = transfer.SegmentSender(disk, send, run)
+    sender = transfer.SegmentSender(archive_disk, send, run)
     for index, seconds in ((50, len(data) / transfer.BUSY_BYTES_PER_SECOND), (50, 0)):
         del got[:], pauses[:]
         while len(got) < len(data):
@@ -109,13 +113,13 @@ def test_fetcher_infers_from_small_chunks_that_sender_is_under_load(most: int) -
 
 @pytest.mark.parametrize("entries", [0, 100])
 async def test_archive_indexing_is_throttled_only_under_load(
-    disk: RealDisk, monkeypatch: pytest.MonkeyPatch, entries: int
+    archive_disk: RealDisk, monkeypatch: pytest.MonkeyPatch, entries: int
 ) -> None:
     monkeypatch.setattr(pacing, "FEW_ITEMS", 0)
     monkeypatch.setattr(pacing, "SLICE_SECONDS", 0)
     monkeypatch.setattr(pacing, "sleep", rest := Mock())
     monkeypatch.setattr(reader, "POLL_SECONDS", 0.001)
-    view, samples, sampled = archive(disk), count(), asyncio.Event()
+    view, samples, sampled = write_archive(archive_disk), count(), asyncio.Event()
 
     def state() -> Mock:
         if number := next(samples):
@@ -126,15 +130,17 @@ async def test_archive_indexing_is_throttled_only_under_load(
         await sampled.wait()
         await indexed._advance(view, False)
 
-    with closing(reader.ArchiveReader(disk, disk.path, Mock())) as indexed:
+    with closing(reader.ArchiveReader(archive_disk, archive_disk.path, Mock())) as indexed:
         await indexed._watch_load(asyncio.create_task(step()), state)
         assert (indexed.indexed_rows, rest.called) == (view.rows, bool(entries))
 
 
 @pytest.mark.linux
-def test_large_file_starts_writeback_before_sync(disk: RealDisk, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_large_file_starts_writeback_before_sync(
+    archive_disk: RealDisk, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(os, "posix_fadvise", advise := Mock())
-    with closing(disk.create("large")) as file:
+    with closing(archive_disk.create("large")) as file:
         for at in range(0, 2 * WRITEBACK_BYTES, 50_000):
             file.write(bytes(50_000), at)
     assert [call.args[1:3] for call in advise.call_args_list] == [
@@ -143,12 +149,12 @@ def test_large_file_starts_writeback_before_sync(disk: RealDisk, monkeypatch: py
     ]
 
 
-def test_block_reader_caches_offsets_and_handles_rewritten_segment(disk: RealDisk) -> None:
-    view, counted = archive(disk), Mock(wraps=disk)
+def test_block_reader_caches_offsets_and_handles_rewritten_segment(archive_disk: RealDisk) -> None:
+    view, counted = write_archive(archive_disk), Mock(wraps=archive_disk)
     blocks = segments.BlockReader(counted)
-    assert blocks.block(view, 0) == blocks.block(view, 0) == segments.load(disk, view, 0)[:3]
+    assert blocks.block(view, 0) == blocks.block(view, 0) == segments.load(archive_disk, view, 0)[:3]
     assert counted.read.call_count == 3  # One read for the block offsets, then one per `block` call.
-    segments.redact(disk, view._replace(redaction=Redaction(1, frozenset({"ann"}), {})), 0)
+    segments.redact(archive_disk, view._replace(redaction=Redaction(1, frozenset({"ann"}), {})), 0)
     assert [row.owner for row in blocks.block(view, 0)] == ["", "bob", ""]
 
 

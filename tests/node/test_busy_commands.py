@@ -4,9 +4,7 @@ import pytest
 
 from deskraft.node.raft.proposer import Proposer
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table, register
 
 
 def plant_busy(monkeypatch, is_busy):

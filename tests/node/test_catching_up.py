@@ -17,10 +17,8 @@ from deskraft.node.raft.membership import Change
 from deskraft.node.raft.proposals import MAX_BATCH_BYTES, MAX_COMMAND_BYTES
 from deskraft.node.raft.proposer import MAX_BYTES_IN_FLIGHT, UNSPACED_ENTRIES
 from deskraft.node.transport.connection import MAX_UNSENT_BYTES
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from scripts.tools.members.harness import Table, register
 from tests.node.support.controls import planted, with_and_without_fix
-
-__all__ = ["real_clock_afterwards"]
 
 WINDOW, MESSAGE, ENTRY = 20_000, 5_000, 1_000
 ENTRIES = 200

@@ -18,10 +18,8 @@ from deskraft.node.raft.cluster_clock import (
     ClusterClock,
     leap_days,
 )
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from scripts.tools.members.harness import Table, register
 from scripts.tools.members.virtual import EPOCH_MS
-
-__all__ = ["real_clock_afterwards"]
 
 DAY_MS = 86_400_000
 

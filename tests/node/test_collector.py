@@ -18,10 +18,8 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND, envelope, register
 from scripts.tools.simulator.disk import SimDisk
-from tests.node.support.collector import OBJECTS_PER_SECOND, Walked, walked
 from tests.node.support.controls import planted, with_and_without_fix
-
-__all__ = ["walked"]
+from tests.node.support.fakes import OBJECTS_PER_SECOND, Walked
 
 NOW_MS = 1_800_000_000_000
 MOST_WALKED = 40_000

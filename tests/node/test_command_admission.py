@@ -18,9 +18,7 @@ from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.booking.series.model import GiveUpDays
 from deskraft.statemachine.protocol import Envelope, encode_envelope
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import Table, real_clock_afterwards
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table
 
 TIMEOUT_SECONDS = 2.1
 

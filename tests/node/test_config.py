@@ -22,7 +22,7 @@ from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft import membership
 from deskraft.node.raft.membership import Configuration, ConfigurationAt
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
-from tests.node.support.config import GOOD
+from tests.node.support.cluster_file import VALID_CONFIG
 
 
 def _load(folder: Path, text: str) -> Config:
@@ -39,7 +39,7 @@ def _validation_error(folder: Path, text: str) -> str:
 
 def test_valid_config_is_parsed_exactly(tmp_path: Path) -> None:
     """Every key maps to its field, and relative paths are resolved against the directory of the config file."""
-    config = _load(tmp_path, GOOD)
+    config = _load(tmp_path, VALID_CONFIG)
     assert config.cluster == "demo"
     assert list(config.nodes) == ["n1", "n2", "n3"]
     assert config.nodes["n1"] == NodeAddress("127.0.0.1", 7001, "127.0.0.1", 8001)
@@ -58,7 +58,7 @@ def test_valid_config_is_parsed_exactly(tmp_path: Path) -> None:
 
 def test_public_url_may_have_path(tmp_path: Path) -> None:
     smtp = "smtp: {host: mail.example, from: desk@example.org, security: none}\n"
-    config = _load(tmp_path, f"{GOOD}{smtp}public_url: https://Example.org:443/Office/desks/\n")
+    config = _load(tmp_path, f"{VALID_CONFIG}{smtp}public_url: https://Example.org:443/Office/desks/\n")
     assert config.web.public_url == "https://example.org/Office/desks"
     assert (config.web.public_origin, config.web.base_path) == ("https://example.org", "/Office/desks")
     assert config.outbox.smtp is not None and config.outbox.smtp.page_url == config.web.public_url
@@ -73,18 +73,18 @@ def test_public_url_proxies_and_other_web_settings_are_parsed(tmp_path: Path) ->
         'metrics: "127.0.0.1:9101"\n'
         "access_log: all\n"
     )
-    config = _load(tmp_path, GOOD + more)
+    config = _load(tmp_path, VALID_CONFIG + more)
     networks = (ip_network("10.0.0.0/8"), ip_network("2001:db8::1/128"))
     assert config.web == WebConfig("https://desks.example.org", networks, ("127.0.0.1", 9101), "all")
     assert config.outbox.smtp is not None and config.outbox.smtp.page_url == "https://desks.example.org"
-    assert _load(tmp_path, GOOD).web == WebConfig()
-    assert _load(tmp_path, GOOD + "access_log: off\n").web.access_log == "off"
+    assert _load(tmp_path, VALID_CONFIG).web == WebConfig()
+    assert _load(tmp_path, VALID_CONFIG + "access_log: off\n").web.access_log == "off"
 
 
 def test_bind_address_may_differ_from_advertised_address(tmp_path: Path) -> None:
     """A node in a container cannot bind to the address that its peers use to reach it."""
     listens = 'api: "127.0.0.1:8001"'
-    text = GOOD.replace(listens, f'{listens}, bind: {{raft: "0.0.0.0:7001", api: "[::]:80"}}')
+    text = VALID_CONFIG.replace(listens, f'{listens}, bind: {{raft: "0.0.0.0:7001", api: "[::]:80"}}')
     first, second, _ = _load(tmp_path, text).nodes.values()
     assert (first.raft, first.listens_raft, first.listens_api) == (
         "127.0.0.1:7001",
@@ -101,7 +101,8 @@ def test_tls_paths_expand_node_id_and_mode_defaults_to_require(tmp_path: Path) -
     """All nodes share one config file, so `{id}` in a path selects each node's own certificate."""
     files = 'cert_file: "certs/{id}.pem", key_file: "/etc/{id}/key"'
     config = _load(
-        tmp_path, f"{GOOD}tls: {{{files}, mode: accept}}\npeer_tls: {{{files}, ca_file: certs/ca.pem}}\n"
+        tmp_path,
+        f"{VALID_CONFIG}tls: {{{files}, mode: accept}}\npeer_tls: {{{files}, ca_file: certs/ca.pem}}\n",
     )
     assert config.tls is not None and config.peer_tls is not None
     own = tmp_path / "certs/n2.pem", Path("/etc/n2/key")
@@ -112,11 +113,11 @@ def test_tls_paths_expand_node_id_and_mode_defaults_to_require(tmp_path: Path) -
 def test_member_url_is_optional_and_requires_scheme(tmp_path: Path) -> None:
     """`url` gives a member's own external address, for example that of a TLS-terminating proxy in front of it."""
     listens = 'api: "127.0.0.1:8001"'
-    assert listens in GOOD
-    config = _load(tmp_path, GOOD.replace(listens, f"{listens}, url: https://n1.example.org"))
+    assert listens in VALID_CONFIG
+    config = _load(tmp_path, VALID_CONFIG.replace(listens, f"{listens}, url: https://n1.example.org"))
     assert [node.url for node in config.nodes.values()] == ["https://n1.example.org", "", ""]
     assert "nodes.n1.url: 'n1.example.org' is not allowed" in _validation_error(
-        tmp_path, GOOD.replace(listens, f"{listens}, url: n1.example.org")
+        tmp_path, VALID_CONFIG.replace(listens, f"{listens}, url: n1.example.org")
     )
 
 
@@ -144,13 +145,13 @@ def test_member_url_is_optional_and_requires_scheme(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_web_or_tls_setting_is_rejected(tmp_path: Path, line: str, expected: str) -> None:
-    assert expected in _validation_error(tmp_path, f"{GOOD}{line}\n")
+    assert expected in _validation_error(tmp_path, f"{VALID_CONFIG}{line}\n")
 
 
 def test_paths_do_not_depend_on_working_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Paths resolve correctly when cluster.yml is given by a relative path and `data_dir` is absolute."""
     (tmp_path / "cluster.yml").write_text(
-        GOOD.replace("data_dir: data", "data_dir: /srv/desk"), encoding="utf-8"
+        VALID_CONFIG.replace("data_dir: data", "data_dir: /srv/desk"), encoding="utf-8"
     )
     monkeypatch.chdir(tmp_path)
     config = load_config(Path("cluster.yml"))
@@ -169,7 +170,7 @@ def test_demo_config_in_repository_is_valid() -> None:
 
 def test_five_members_and_snapshot_interval_are_accepted(tmp_path: Path) -> None:
     more = "".join(f'  n{i}: {{raft: "127.0.0.1:710{i}", api: "127.0.0.1:810{i}"}}\n' for i in (4, 5))
-    text = GOOD.replace("data_dir:", f"{more}data_dir:") + "snapshot_every_entries: 1000\n"
+    text = VALID_CONFIG.replace("data_dir:", f"{more}data_dir:") + "snapshot_every_entries: 1000\n"
     config = _load(tmp_path, text)
     assert len(config.nodes) == 5
     assert config.snapshot_every_entries == 1000
@@ -281,8 +282,8 @@ def test_config_error_is_one_line_that_names_the_key(
     tmp_path: Path, old: str, new: str, expected: str
 ) -> None:
     """Each case makes one invalid change to a valid file and expects a single-line error."""
-    assert old in GOOD
-    message = _validation_error(tmp_path, GOOD.replace(old, new, 1))
+    assert old in VALID_CONFIG
+    message = _validation_error(tmp_path, VALID_CONFIG.replace(old, new, 1))
     assert message.startswith(f"cluster.yml: {expected}")
     assert "\n" not in message
 
@@ -306,7 +307,7 @@ def test_file_with_invalid_top_level_structure_is_rejected(tmp_path: Path, text:
 
 def test_cluster_of_one_or_zero_members_is_rejected(tmp_path: Path) -> None:
     """The error message explains that a single voter survives no failure."""
-    head, tail = GOOD.split("nodes:\n")
+    head, tail = VALID_CONFIG.split("nodes:\n")
     rest = tail[tail.index("data_dir") :]
     one = '  n1: {raft: "127.0.0.1:7001", api: "127.0.0.1:8001"}\n'
     expected = "cluster.yml: nodes: 1 node survives no failure; use 3 or 5"
@@ -318,9 +319,10 @@ def test_cluster_of_one_or_zero_members_is_rejected(tmp_path: Path) -> None:
 
 
 def test_duplicate_space_id_is_rejected(tmp_path: Path) -> None:
-    space = GOOD[GOOD.index("    - id: hq") :]
+    space = VALID_CONFIG[VALID_CONFIG.index("    - id: hq") :]
     assert (
-        _validation_error(tmp_path, GOOD + space) == "cluster.yml: bootstrap.spaces[1].id: duplicate space hq"
+        _validation_error(tmp_path, VALID_CONFIG + space)
+        == "cluster.yml: bootstrap.spaces[1].id: duplicate space hq"
     )
 
 
@@ -342,7 +344,7 @@ def test_unreadable_non_utf8_or_oversized_file_is_rejected(tmp_path: Path) -> No
 def test_configured_coworking_spaces_too_large_for_bootstrap_command_are_rejected(tmp_path: Path) -> None:
     """One command of limited size creates all initial spaces, so oversized spaces are rejected on loading instead of at bootstrap."""
     seats = ", ".join(f'{{id: A{number}, label: "{"Д" * 100}"}}' for number in range(1, 1001))
-    text = GOOD.replace('[A1, {id: A2, label: "У окна"}]', f"[{seats}]")
+    text = VALID_CONFIG.replace('[A1, {id: A2, label: "У окна"}]', f"[{seats}]")
     assert "at most 196608 can be created at bootstrap" in _validation_error(tmp_path, text)
 
 
@@ -350,7 +352,7 @@ def test_initial_membership_comes_from_cluster_yml_or_from_join_record(tmp_path:
     """With cluster.yml, all listed nodes are voters at index 0. A joining member starts from the given membership record plus
     its own addresses.
     """
-    bootstrapped = _load(tmp_path, GOOD).initial_configuration
+    bootstrapped = _load(tmp_path, VALID_CONFIG).initial_configuration
     assert (bootstrapped.index, bootstrapped.configuration.founding) == (0, "")
     assert [
         (member.id, member.voter, member.incarnation) for member in bootstrapped.configuration.members

@@ -10,10 +10,10 @@ import trustme
 from deskraft.node.config.cluster_file import ConfigError, load_config
 from deskraft.node.config.delivery import Nats, OutboxConfig, Smtp, with_passwords
 from deskraft.node.config.yaml_source import ConfigValueError
-from tests.node.support.config import GOOD
+from tests.node.support.cluster_file import VALID_CONFIG
 
 FULL = (
-    GOOD
+    VALID_CONFIG
     + """\
 smtp:
   host: mail.example.org
@@ -58,7 +58,7 @@ def _outbox(folder: Path, text: str) -> OutboxConfig:
 
 def test_outbox_config_is_empty_by_default(tmp_path: Path) -> None:
     """The `smtp`, `nats` and `outbox` keys are all optional."""
-    assert _outbox(tmp_path, GOOD) == OutboxConfig(None, None, ())
+    assert _outbox(tmp_path, VALID_CONFIG) == OutboxConfig(None, None, ())
 
 
 def test_outbox_keys_are_parsed_exactly(tmp_path: Path) -> None:
@@ -66,7 +66,7 @@ def test_outbox_keys_are_parsed_exactly(tmp_path: Path) -> None:
     allow = ("hooks.internal", "127.0.0.1:9000", "10.0.0.0/8", "::1")
     assert _outbox(tmp_path, FULL) == OutboxConfig(SMTP, NATS, allow)
     bare = (
-        GOOD
+        VALID_CONFIG
         + 'smtp: {host: localhost, security: none, from: "a@b.example"}\nnats: {servers: ["nats://h:1"]}\n'
     )
     expected = OutboxConfig(Smtp("localhost", 25, "none", "a@b.example"), Nats(("nats://h:1",)))
@@ -77,7 +77,7 @@ def test_outbox_keys_are_parsed_exactly(tmp_path: Path) -> None:
 
 def test_smtp_ca_file_is_validated_on_load(tmp_path: Path) -> None:
     """A wrong `ca_file` fails at startup instead of at the first email. The path is relative to the config file's directory."""
-    text = GOOD + 'smtp: {host: localhost, from: "a@b.example", ca_file: ca.pem}\n'
+    text = VALID_CONFIG + 'smtp: {host: localhost, from: "a@b.example", ca_file: ca.pem}\n'
     with pytest.raises(
         ConfigError, match=r"smtp\.ca_file: no certificates can be read from .*ca\.pem: No such file"
     ):
@@ -146,4 +146,4 @@ def test_outbox_config_error_is_one_line(tmp_path: Path, old: str, new: str, exp
 
 def test_misspelled_syslog_key_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"syslog\.cafile: unknown key; did you mean ca_file\?"):
-        _outbox(tmp_path, GOOD + 'syslog: {server: "tls://siem.example.org", cafile: ca.pem}\n')
+        _outbox(tmp_path, VALID_CONFIG + 'syslog: {server: "tls://siem.example.org", cafile: ca.pem}\n')

@@ -13,14 +13,12 @@ from deskraft.node.raft.consistency_check import (
     entries_between,
 )
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
-from tests.node.support.consistency import EVERY, bootstrapped, change_row
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table, register
+from tests.node.support.stepped_clusters import CHECK_EVERY, corrupt_row, table_with_frequent_checks
 
 
 def register_some(table: Table, through: str, first: int = 0) -> None:
-    for number in range(first, first + EVERY):
+    for number in range(first, first + CHECK_EVERY):
         table.nodes[through].execute(200 + number, register(f"user{number}"), 5.0)
         table.run(0.3)
     table.run(1.0)
@@ -33,9 +31,9 @@ def test_member_with_corrupted_row_stops(
     """The diverged member, leader or not, stops at the next checksum comparison, although its log digest matches. The others
     continue without an alarm.
     """
-    table = bootstrapped(members, monkeypatch)
+    table = table_with_frequent_checks(members, monkeypatch)
     for number, node_id in enumerate(wrong):
-        change_row(table.core(node_id), f"changed {number}")
+        corrupt_row(table.core(node_id), f"changed {number}")
     right = [node_id for node_id in table.ids if node_id not in wrong]
     assert len({core.state.digest for core in table.cores()}) == 1
     register_some(table, right[0])
@@ -57,7 +55,7 @@ def test_corrupted_row_is_detected_in_idle_cluster(monkeypatch: pytest.MonkeyPat
     assert {core.consistency.hashes.newest for core in table.cores()} == {
         (index, table.core("n1").state.checksum())
     }
-    change_row(table.core("n2"))
+    corrupt_row(table.core("n2"))
     table.run(6.0)
     assert "differs from a majority's" in table.nodes["n2"].failed
     assert table.core("n1").applied_index == index
@@ -65,9 +63,9 @@ def test_corrupted_row_is_detected_in_idle_cluster(monkeypatch: pytest.MonkeyPat
 
 def test_no_member_stops_without_majority_checksum(monkeypatch: pytest.MonkeyPatch) -> None:
     """If all three states differ, any of them may be correct, so every member raises an alarm and none stops."""
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     for number, core in enumerate(table.cores()):
-        change_row(core, f"changed {number}")
+        corrupt_row(core, f"changed {number}")
     register_some(table, "n1")
     assert len(table.cores()) == 3
     assert all("disagree about the state" in core.alarm for core in table.cores())
@@ -75,13 +73,13 @@ def test_no_member_stops_without_majority_checksum(monkeypatch: pytest.MonkeyPat
 
 def test_restarted_member_takes_part_in_next_state_comparison(monkeypatch: pytest.MonkeyPatch) -> None:
     """Corruption on a restarted member is detected at the next comparison index that all members share."""
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
     register_some(table, "n1")
     table.restart("n3")
     assert table.run(5.0, table.agreed)
-    change_row(table.core("n3"))
-    register_some(table, "n1", EVERY)
+    corrupt_row(table.core("n3"))
+    register_some(table, "n1", CHECK_EVERY)
     assert "differs from a majority's" in table.nodes["n3"].failed
 
 
@@ -89,17 +87,17 @@ def test_state_comparisons_are_skipped_while_previous_checksum_is_still_running(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Only one frozen view exists at a time, which bounds memory. Its checksum is recorded for the index at which it was taken."""
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     core = table.core("n2")
     checks = core.consistency
-    checks.applied(EVERY)
+    checks.applied(CHECK_EVERY)
     view = checks.take_view()
     assert view is not None
-    checks.applied(2 * EVERY)
+    checks.applied(2 * CHECK_EVERY)
     assert checks.take_view() is None
     checks.walked(view.checksum())
-    assert checks.hashes.newest == (EVERY, view.checksum())
-    checks.applied(3 * EVERY)
+    assert checks.hashes.newest == (CHECK_EVERY, view.checksum())
+    checks.applied(3 * CHECK_EVERY)
     assert checks.take_view() is not None
 
 
@@ -125,13 +123,13 @@ def test_interval_between_state_checksum_comparisons_doubles_as_state_grows() ->
 
 def test_checksum_from_replaced_disk_does_not_count_towards_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a diverged member's disk is replaced, its old checksum must not form a majority with another member's identical wrong checksum."""
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     core = table.core("n1")
     hashes = core.consistency.hashes
-    hashes.record("n3", EVERY, b"wrong")
+    hashes.record("n3", CHECK_EVERY, b"wrong")
     core.introduced("n3", replace(core.introductions["n3"], incarnation="another disk"))
-    hashes.record("n2", EVERY, b"wrong")
-    hashes.reached(EVERY, b"right")
+    hashes.record("n2", CHECK_EVERY, b"wrong")
+    hashes.reached(CHECK_EVERY, b"right")
     assert core.alarm == ""
 
 

@@ -7,22 +7,20 @@ import pytest
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.storage import copy_marks
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
-from tests.node.support.consistency import EVERY, bootstrapped, change_row
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table, register
+from tests.node.support.stepped_clusters import CHECK_EVERY, corrupt_row, table_with_frequent_checks
 
 
 @pytest.fixture(autouse=True)
 def short_log(monkeypatch):
     monkeypatch.setattr(core_module, "TRIM_BEHIND_ENTRIES", 1)
-    monkeypatch.setattr(core_module, "CHECKPOINT_EVERY", EVERY)
+    monkeypatch.setattr(core_module, "CHECKPOINT_EVERY", CHECK_EVERY)
 
 
 def compare(table: Table) -> None:
     """Write up to the next comparison, and let the members exchange its results."""
     leader = table.elect()
-    for index in range(leader.applied_index, (leader.applied_index // EVERY + 1) * EVERY):
+    for index in range(leader.applied_index, (leader.applied_index // CHECK_EVERY + 1) * CHECK_EVERY):
         table.nodes[leader.node_id].execute(200 + index, register(f"user{index}"))
         table.run(0.02)
     table.run(0.5)
@@ -48,9 +46,9 @@ def assert_tie(table: Table, sides: str) -> None:
 
 @pytest.mark.parametrize("restarted", [[], ["n3"], ["n1", "n2", "n3"]])
 def test_corrupt_leader_and_its_copy_do_not_stop_the_healthy_member(restarted, monkeypatch):
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
-    change_row(table.core("n1"))
+    corrupt_row(table.core("n1"))
     copy(table, "n1", "n3")
     for _ in range(2):
         for node_id in restarted:
@@ -62,7 +60,7 @@ def test_corrupt_leader_and_its_copy_do_not_stop_the_healthy_member(restarted, m
 
 
 def test_copy_of_a_wrong_digest_does_not_stop_the_healthy_member(monkeypatch):
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
     compare(table)
     compare(table)
@@ -70,7 +68,7 @@ def test_copy_of_a_wrong_digest_does_not_stop_the_healthy_member(monkeypatch):
     table.nodes["n1"].snapshot()
     table.restart("n3")
     table.run(2.0)
-    for number in range(EVERY):
+    for number in range(CHECK_EVERY):
         table.execute("n1", 900 + number, register(f"late{number}"))
     table.run(0.5)
     assert_tie(table, "n1 and n3 (a copy of n1) against n2")
@@ -78,18 +76,18 @@ def test_copy_of_a_wrong_digest_does_not_stop_the_healthy_member(monkeypatch):
 
 
 def test_copy_shares_the_alarm_before_its_first_comparison(monkeypatch):
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
-    change_row(table.core("n1"))
+    corrupt_row(table.core("n1"))
     copy(table, "n1", "n3")
     assert table.core("n3").consistency.hashes.newest == (0, b"")
     assert_tie(table, "n1 against n2")
 
 
 def test_healthy_leader_and_its_copy_tie_with_a_corrupt_member(monkeypatch):
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
-    change_row(table.core("n2"))
+    corrupt_row(table.core("n2"))
     copy(table, "n1", "n3")
     compare(table)
     assert_tie(table, "n1 and n3 (a copy of n1) against n2")
@@ -98,10 +96,10 @@ def test_healthy_leader_and_its_copy_tie_with_a_corrupt_member(monkeypatch):
 @pytest.mark.system
 @pytest.mark.parametrize(("second_source", "sources"), [("n1", "n1"), ("n4", "n1, n4")])
 def test_two_copies_or_a_chain_of_copies_do_not_stop_two_healthy_members(second_source, sources, monkeypatch):
-    table = bootstrapped(5, monkeypatch)
+    table = table_with_frequent_checks(5, monkeypatch)
     table.crash("n4")
     table.crash("n5")
-    change_row(table.core("n1"))
+    corrupt_row(table.core("n1"))
     copy(table, "n1", "n4")
     copy(table, second_source, "n5")
     compare(table)
@@ -110,10 +108,10 @@ def test_two_copies_or_a_chain_of_copies_do_not_stop_two_healthy_members(second_
 
 @pytest.mark.system
 def test_three_healthy_members_stop_a_corrupt_member_and_its_copy(monkeypatch):
-    table = bootstrapped(5, monkeypatch)
+    table = table_with_frequent_checks(5, monkeypatch)
     table.crash("n4")
     table.crash("n5")
-    change_row(table.core("n1"))
+    corrupt_row(table.core("n1"))
     copy(table, "n1", "n4")
     copy(table, "n2", "n5")
     compare(table)
@@ -121,7 +119,7 @@ def test_three_healthy_members_stop_a_corrupt_member_and_its_copy(monkeypatch):
 
 
 def test_copy_that_has_agreed_with_another_member_counts_also_after_a_restart(monkeypatch):
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
     copy(table, "n1", "n3")
     assert copy_marks.sources(table.nodes["n3"].disk) == ("n1",)
@@ -131,13 +129,13 @@ def test_copy_that_has_agreed_with_another_member_counts_also_after_a_restart(mo
     assert table.restart("n3").consistency.sources == ()
     table.restart("n2")
     table.elect()
-    change_row(table.core("n2"))
+    corrupt_row(table.core("n2"))
     compare(table)
     assert {core.node_id: core.alarm for core in table.cores()} == {"n1": "", "n3": ""}
 
 
 def test_copies_of_one_source_are_confirmed_when_all_members_agree(monkeypatch):
-    table = bootstrapped(3, monkeypatch)
+    table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
     copy(table, "n1", "n3")
     table.crash("n2")

@@ -11,9 +11,7 @@ import pytest
 
 from deskraft.node.transport.connection import HANDSHAKE_SECONDS
 from scripts.tools.members.mesh import STRANGER, End, Net, until
-from tests.node.support.names import NameServer, names
-
-__all__ = ["names"]
+from tests.name_server import NameServer
 
 pytestmark = [pytest.mark.system, pytest.mark.linux]  # The peers have several loopback addresses.
 
@@ -57,24 +55,28 @@ def silent(ip: str, port: int, *, connects: bool = False) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("connects", [False, True])
-async def test_silent_address_does_not_hide_the_next(net: Net, names: NameServer, connects: bool) -> None:
-    names.ips[NAME] = [FIRST, SECOND]
+async def test_silent_address_does_not_hide_the_next(
+    net: Net, name_server: NameServer, connects: bool
+) -> None:
+    name_server.ips[NAME] = [FIRST, SECOND]
     await peer_at(net, SECOND)
     with silent(FIRST, port_of(net), connects=connects):
         one = await dialler(net)
         await until(lambda: one.up, SOON_SECONDS)
 
 
-async def test_refusing_node_does_not_hide_the_next_address(net: Net, names: NameServer) -> None:
-    names.ips[NAME] = [FIRST, SECOND]
+async def test_refusing_node_does_not_hide_the_next_address(net: Net, name_server: NameServer) -> None:
+    name_server.ips[NAME] = [FIRST, SECOND]
     (await peer_at(net, FIRST)).refuses["n1"] = STRANGER
     await peer_at(net, SECOND)
     one = await dialler(net)
     await until(lambda: one.up, SOON_SECONDS)
 
 
-async def test_slower_of_two_working_addresses_does_not_replace_the_link(net: Net, names: NameServer) -> None:
-    names.ips[NAME] = [FIRST, SOURCE]
+async def test_slower_of_two_working_addresses_does_not_replace_the_link(
+    net: Net, name_server: NameServer
+) -> None:
+    name_server.ips[NAME] = [FIRST, SOURCE]
     two = await peer_at(net, SOURCE)
     slow = await net.proxy("n2")
     slow.bytes_per_second = 300
@@ -88,12 +90,12 @@ async def test_slower_of_two_working_addresses_does_not_replace_the_link(net: Ne
 
 @pytest.mark.parametrize("answer", [None, [], [SECOND]], ids=["hangs", "unknown name", "wrong address"])
 async def test_address_that_passed_the_handshake_outlasts_any_look_up(
-    net: Net, names: NameServer, answer: list[str] | None
+    net: Net, name_server: NameServer, answer: list[str] | None
 ) -> None:
-    names.ips[NAME] = [FIRST]
+    name_server.ips[NAME] = [FIRST]
     one, two = await dialler(net), await peer_at(net, FIRST)
     await until(lambda: one.up)
-    names.ips[NAME] = answer
+    name_server.ips[NAME] = answer
     await two.close()
     await asyncio.sleep(3)
     await peer_at(net, FIRST)
@@ -106,12 +108,12 @@ async def test_address_that_passed_the_handshake_outlasts_any_look_up(
     ids=["hangs", "unknown name", "old address", "no name"],
 )
 async def test_moved_peer_is_found_where_it_dials_from_and_again_after_its_restart(
-    net: Net, names: NameServer, host: str, answer: list[str] | None
+    net: Net, name_server: NameServer, host: str, answer: list[str] | None
 ) -> None:
-    names.ips[NAME] = [FIRST]
+    name_server.ips[NAME] = [FIRST]
     one, two = await dialler(net, host), await peer_at(net, FIRST)
     await until(lambda: one.up)
-    names.ips[NAME] = answer
+    name_server.ips[NAME] = answer
     await two.close()
     with silent(FIRST, port_of(net)):
         two = await peer_at(net, SOURCE, dials_in=True)
@@ -122,39 +124,39 @@ async def test_moved_peer_is_found_where_it_dials_from_and_again_after_its_resta
 
 
 async def test_dead_peer_is_looked_up_once_a_second_and_found_at_its_new_address(
-    net: Net, names: NameServer
+    net: Net, name_server: NameServer
 ) -> None:
-    names.ips[NAME] = [FIRST]
+    name_server.ips[NAME] = [FIRST]
     one = await dialler(net)
     await asyncio.sleep(9.9)
-    assert 5 <= names.calls[NAME] <= 10
-    names.ips[NAME] = [SECOND]
+    assert 5 <= name_server.calls[NAME] <= 10
+    name_server.ips[NAME] = [SECOND]
     await peer_at(net, SECOND)
     await until(lambda: one.up)
-    names.calls.clear()
+    name_server.calls.clear()
     await asyncio.sleep(3)
-    assert not names.calls[NAME]
+    assert not name_server.calls[NAME]
 
 
-async def test_late_answer_of_the_name_server_is_used(net: Net, names: NameServer) -> None:
+async def test_late_answer_of_the_name_server_is_used(net: Net, name_server: NameServer) -> None:
     one = await dialler(net)
     await peer_at(net, FIRST)
     await asyncio.sleep(0.3)
-    names.ips[NAME] = [FIRST]
-    names.give_up.set()
+    name_server.ips[NAME] = [FIRST]
+    name_server.give_up.set()
     await until(lambda: one.up)
-    assert names.calls[NAME] == 1
+    assert name_server.calls[NAME] == 1
 
 
 async def test_each_error_is_logged_once_in_each_outage(
-    net: Net, names: NameServer, caplog: pytest.LogCaptureFixture
+    net: Net, name_server: NameServer, caplog: pytest.LogCaptureFixture
 ) -> None:
     refused = f"cannot connect to n2 ({NAME}:{port_of(net)} at {FIRST}): Connection refused"
-    names.ips[NAME] = [FIRST]
+    name_server.ips[NAME] = [FIRST]
     one = await dialler(net)
     await asyncio.sleep(3)
     assert caplog.messages == [refused]
-    names.ips[NAME] = []
+    name_server.ips[NAME] = []
     await asyncio.sleep(3)
     assert caplog.text.count(f"the name of n2 ({NAME}) does not resolve") == 1
     two = await peer_at(net, FIRST)

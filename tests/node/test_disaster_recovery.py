@@ -23,8 +23,16 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS
-from tests.node.support.disaster_recovery import config, left_by
-from tests.node.support.verification import SEATS, SEGMENT_BYTES, Member, contents, flip, opened
+from tests.node.support.data_directories import (
+    SEATS,
+    SEGMENT_BYTES,
+    DirectoryBuilder,
+    config_for,
+    contents,
+    directory_with_bookings,
+    flip_bit,
+    open_directory,
+)
 
 FIVE = Configuration(
     "f1",
@@ -33,7 +41,10 @@ FIVE = Configuration(
 
 
 def test_survivor_with_longest_log_is_chosen(tmp_path: Path) -> None:
-    folders = [left_by(tmp_path, 1, 2, members=FIVE), left_by(tmp_path, 2, 3, members=FIVE)]
+    folders = [
+        directory_with_bookings(tmp_path, 1, 2, members=FIVE),
+        directory_with_bookings(tmp_path, 2, 3, members=FIVE),
+    ]
     for given in (folders, folders[::-1]):
         examined, survivor = best_survivor(given, SEGMENT_BYTES)
         assert all(each.proved for each in examined)
@@ -44,8 +55,8 @@ def test_survivor_with_longest_log_is_chosen(tmp_path: Path) -> None:
 
 def test_survivor_with_later_term_is_preferred_to_longer_log(tmp_path: Path) -> None:
     """The longer log ends with entries from a leader that had lost its majority."""
-    longer = left_by(tmp_path, 1, 3, members=FIVE)
-    member = Member(tmp_path / "n2", number=2, bootstrapped=FIVE)
+    longer = directory_with_bookings(tmp_path, 1, 3, members=FIVE)
+    member = DirectoryBuilder(tmp_path / "n2", number=2, bootstrapped=FIVE)
     member.journal.setCurrentTerm(2, "n2")
     member.journal.add(b"\x01", member.journal.last_index + 1, 2)
     member.opened.log.append([member.journal.take_frames()[0][0]], member.journal.last_index, b"")
@@ -54,7 +65,7 @@ def test_survivor_with_later_term_is_preferred_to_longer_log(tmp_path: Path) -> 
 
 
 def test_recovery_is_refused_while_majority_survives(tmp_path: Path) -> None:
-    folders = [left_by(tmp_path, 1, 1), left_by(tmp_path, 2, 1)]
+    folders = [directory_with_bookings(tmp_path, 1, 1), directory_with_bookings(tmp_path, 2, 1)]
     with pytest.raises(UnfitError, match="nothing is lost: n1 and n2 are a majority"):
         best_survivor(folders, SEGMENT_BYTES)
     assert best_survivor(folders[:1], SEGMENT_BYTES)[1].lost == ["n2", "n3"]
@@ -62,7 +73,7 @@ def test_recovery_is_refused_while_majority_survives(tmp_path: Path) -> None:
 
 def recover(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, source: str) -> Result:
     """Run `deskraft cluster recover --from source` for a stopped cluster of n1 to n3."""
-    monkeypatch.setattr("deskraft.offline.recover.read_config", lambda _: config(tmp_path / "data"))
+    monkeypatch.setattr("deskraft.offline.recover.read_config", lambda _: config_for(tmp_path / "data"))
     monkeypatch.setattr("deskraft.offline.recover._refuse_running", lambda *_: None)
     monkeypatch.setattr(recovery, "best_survivor", partial(best_survivor, segment_bytes=SEGMENT_BYTES))
     return CliRunner().invoke(main, ["cluster", "recover", "--from", str(tmp_path / source), "--yes"])
@@ -75,10 +86,10 @@ def test_recovery_is_refused_if_majority_survives_in_directories_not_given_as_so
 ) -> None:
     """All three directories are intact, but n1 lacks the last booking. Backup directories from an earlier recovery are also present."""
     data = tmp_path / "data"
-    folders = [left_by(data, number, 1 if number == 1 else 2) for number in (1, 2, 3)]
+    folders = [directory_with_bookings(data, number, 1 if number == 1 else 2) for number in (1, 2, 3)]
     shutil.copytree(folders[0], tmp_path / "copy")
     for made in recovery.recover(
-        best_survivor(folders[:1], SEGMENT_BYTES)[1], config(tmp_path / "other")
+        best_survivor(folders[:1], SEGMENT_BYTES)[1], config_for(tmp_path / "other")
     ).directories:
         made.rename(data / f"{made.name}.old-0a1b2c3d")
     before = sorted(data.iterdir())
@@ -93,8 +104,8 @@ def test_recovery_is_refused_if_majority_survives_in_directories_not_given_as_so
 def test_recovery_prefers_longer_log_found_in_data_directory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, other: int
 ) -> None:
-    left_by(tmp_path / "data", 1, 1, members=FIVE)
-    left_by(tmp_path / "data", other, 2, members=FIVE)
+    directory_with_bookings(tmp_path / "data", 1, 1, members=FIVE)
+    directory_with_bookings(tmp_path / "data", other, 2, members=FIVE)
     result = recover(tmp_path, monkeypatch, "data/n1")
     assert result.exit_code == 0 and f"n{other} has the longest log" in result.output, result.output
     assert examine_directories([tmp_path / "data/n1"])[0].bookings == 2
@@ -103,12 +114,12 @@ def test_recovery_prefers_longer_log_found_in_data_directory(
 def test_recovery_finds_members_current_disk_even_if_its_old_disk_is_present(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    folders = [left_by(tmp_path, 1, 1), left_by(tmp_path, 2, 1)]
+    folders = [directory_with_bookings(tmp_path, 1, 1), directory_with_bookings(tmp_path, 2, 1)]
     read_identity = data_directory.read_identity
     monkeypatch.setattr(
         data_directory, "read_identity", lambda *args: read_identity(*args[:-1], lambda: "e" * 32)
     )
-    earlier = left_by(tmp_path / "earlier", 2, 0)
+    earlier = directory_with_bookings(tmp_path / "earlier", 2, 0)
     with pytest.raises(UnfitError, match="nothing is lost") as refused:
         best_survivor([*folders, earlier], SEGMENT_BYTES)
     assert all(report.proved for report in refused.value.examined)
@@ -118,7 +129,7 @@ def test_recovery_finds_members_current_disk_even_if_its_old_disk_is_present(
 def test_survivor_with_damaged_archive_still_provides_newest_entries(tmp_path: Path) -> None:
     folders = [tmp_path / "data" / name for name in ("n1", "n2")]
     for number, folder in enumerate(folders, 1):
-        member = Member(folder, number=number, bootstrapped=FIVE)
+        member = DirectoryBuilder(folder, number=number, bootstrapped=FIVE)
         member.world.do(RaiseVersion(2))
         member.book(0)
         member.world.now_ms += 9 * DAY_MS
@@ -130,18 +141,21 @@ def test_survivor_with_damaged_archive_still_provides_newest_entries(tmp_path: P
     (folders[1] / segments.name_of(0)).write_bytes(b"bit rot")
     _, alone = best_survivor(folders[1:], SEGMENT_BYTES)
     assert alone.missing_segments == [0]
-    for each in examine_directories(recovery.recover(alone, config(tmp_path / "alone")).directories):
+    for each in examine_directories(recovery.recover(alone, config_for(tmp_path / "alone")).directories):
         (fault,) = each.faults
         assert "is missing" in fault and fault.endswith("deskraft cluster give-up-segment 0")
     _, survivor = best_survivor(folders, SEGMENT_BYTES)
     assert survivor.node_id == "n2"
-    made = recovery.recover(survivor, config(tmp_path / "data")).directories
+    made = recovery.recover(survivor, config_for(tmp_path / "data")).directories
     assert [(each.faults, each.bookings) for each in examine_directories(made)] == [([], 1)] * 3
 
 
 def test_survivor_with_damaged_journal_is_skipped(tmp_path: Path) -> None:
-    folders = [left_by(tmp_path, 1, 1, members=FIVE), left_by(tmp_path, 2, 2, members=FIVE)]
-    flip(folders[1] / "journal-0000000001.seg", b"key-0")
+    folders = [
+        directory_with_bookings(tmp_path, 1, 1, members=FIVE),
+        directory_with_bookings(tmp_path, 2, 2, members=FIVE),
+    ]
+    flip_bit(folders[1] / "journal-0000000001.seg", b"key-0")
     examined, survivor = best_survivor(folders, SEGMENT_BYTES)
     assert survivor.node_id == "n1" and [each.proved for each in examined] == [True, False]
     with pytest.raises(UnfitError, match="none of these"):
@@ -151,12 +165,12 @@ def test_survivor_with_damaged_journal_is_skipped(tmp_path: Path) -> None:
 @pytest.mark.system
 def test_recovered_cluster_has_the_state_and_refuses_old_members(tmp_path: Path) -> None:
     data = tmp_path / "data"
-    folder = left_by(data, 1, 2)
+    folder = directory_with_bookings(data, 1, 2)
     (data / "n2").mkdir()
     (data / "n2" / "what-is-left").write_bytes(b"mine")
     before = contents(folder)
     _, survivor = best_survivor([folder], SEGMENT_BYTES)
-    recovered = recovery.recover(survivor, config(data))
+    recovered = recovery.recover(survivor, config_for(data))
 
     assert [old.name for old, _ in recovered.kept] == ["n1", "n2"]
     (_, kept), (_, rest) = recovered.kept
@@ -166,7 +180,7 @@ def test_recovered_cluster_has_the_state_and_refuses_old_members(tmp_path: Path)
     assert all(each.proved for each in examine_directories(recovered.directories))
     placed = set()
     for place in recovered.directories:
-        content, identity = opened(place, place.name)
+        content, identity = open_directory(place, place.name)
         assert len(content.state.bookings.by_id) == 2 and not content.state.accounts.sessions
         assert content.journal.membership.index == recovered.made.index == INDEX_STRIDE
         assert content.journal.membership.configuration.by_id[place.name].incarnation == identity.incarnation
@@ -182,19 +196,19 @@ def test_recovered_cluster_has_the_state_and_refuses_old_members(tmp_path: Path)
 
 def test_recovery_changes_nothing_if_a_member_is_running(tmp_path: Path) -> None:
     data = tmp_path / "data"
-    folder = left_by(data, 1, 1)
+    folder = directory_with_bookings(data, 1, 1)
     _, survivor = best_survivor([folder], SEGMENT_BYTES)
     before = contents(folder)
     running = RealDisk(data / "n3")
     with pytest.raises(StorageError, match="in use by a running node"):
-        recovery.recover(survivor, config(data))
+        recovery.recover(survivor, config_for(data))
     running.close()
     assert sorted(path.name for path in data.iterdir()) == ["n1", "n3"] and contents(folder) == before
 
 
 def test_recovery_changes_nothing_if_disk_fills_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     data = tmp_path / "data"
-    folder = left_by(data, 1, 1)
+    folder = directory_with_bookings(data, 1, 1)
     _, survivor = best_survivor([folder], SEGMENT_BYTES)
     create = RealDisk.create
 
@@ -205,5 +219,5 @@ def test_recovery_changes_nothing_if_disk_fills_up(tmp_path: Path, monkeypatch: 
 
     monkeypatch.setattr(RealDisk, "create", full)
     with pytest.raises(OSError, match="No space left"):
-        recovery.recover(survivor, config(data))
+        recovery.recover(survivor, config_for(data))
     assert [path.name for path in data.iterdir()] == ["n1"]

@@ -14,10 +14,8 @@ from deskraft.node.storage import disk_space as room_module
 from deskraft.node.storage.disk_space import LAST_SEGMENTS, DiskSpace, Measured
 from deskraft.node.storage.snapshot_files import snapshot_name
 from deskraft.statemachine.booking.bookings.model import CancelBooking
-from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, envelope, real_clock_afterwards, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, envelope, register
 from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
-
-__all__ = ["real_clock_afterwards"]
 
 MIB = 1 << 20
 

@@ -16,10 +16,8 @@ from deskraft.node.errors import FailStopError
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.election import COURTESY_SECONDS, ELECTION_SECONDS, RETRY_SECONDS
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from scripts.tools.members.harness import Table, register
 from scripts.tools.members.stepped_cluster import STEP_SECONDS
-
-__all__ = ["real_clock_afterwards"]
 
 
 def campaign(table: Table, node_id: str) -> int:

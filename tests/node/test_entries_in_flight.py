@@ -15,9 +15,7 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.proposer import FULL_ENTRY_COMMANDS, MAX_ENTRIES_IN_FLIGHT, UNSPACED_ENTRIES
 from deskraft.node.runtime.linger import WINDOW_SECONDS, Linger, runnable_seconds
 from scripts.tools.members import harness
-from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table, envelope, register
 
 
 def in_flight_after(

@@ -22,13 +22,11 @@ from deskraft.statemachine.accounts.users.model import EraseAccount
 from deskraft.statemachine.delivery.notifications.model import SetNotifications
 from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import Table, real_clock_afterwards
+from scripts.tools.members.harness import Table
 from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.disk import SimDisk
-from tests.node.support.member import Trio, until
-from tests.node.support.scheduled_actions import execute
-
-__all__ = ["real_clock_afterwards"]
+from tests.node.support.stepped_clusters import execute_ok
+from tests.node.support.trio import Trio, wait_until
 
 TRACES = (b"Walburga", b"walburga", b"argon2-of-her", b"wally@example.org", b"s-wal")
 
@@ -95,16 +93,16 @@ async def test_erased_user_leaves_no_trace_in_any_file(trio: Trio) -> None:
     await she(EraseAccount("argon2-of-her"))
     for node_id in ("n1", "n2"):
         folder = trio.folder / node_id
-        await until(partial(forgotten_in, folder), f"{node_id} has forgotten somebody")
+        await wait_until(partial(forgotten_in, folder), f"{node_id} has forgotten somebody")
         assert not traces(folder)
     assert traces(trio.folder / "n3")
     await trio.start("n3")
-    await until(lambda: trio.members["n3"].not_ready_because() is None, "n3 is ready")
+    await wait_until(lambda: trio.members["n3"].not_ready_because() is None, "n3 is ready")
     assert not traces(trio.folder / "n3")
     assert (await trio.execute("n3", RegisterUser("u-18", "bob", "bob", "hash"))).ok
     await trio.stop()
     await trio.start()
-    await until(trio.leader, "a leader")
+    await wait_until(trio.leader, "a leader")
     await trio.members["n3"].read_index(10.0)
     assert set(trio.users("n3")) == {"root", "u-17", "u-18"}
 
@@ -116,9 +114,9 @@ def test_idle_leader_appends_two_entries_so_next_snapshot_omits_erased_user() ->
     """
     table = Table()
     leader = table.bootstrapped("n1")
-    execute(table, leader, 2, RegisterUser("ann", "ann", "ann", "hash-ann"))
-    execute(table, leader, 3, OpenSession("s-ann", "ann", "hash-ann", "", 10**10))
-    execute(table, leader, 4, EraseAccount("hash-ann"), "ann")
+    execute_ok(table, leader, 2, RegisterUser("ann", "ann", "ann", "hash-ann"))
+    execute_ok(table, leader, 3, OpenSession("s-ann", "ann", "hash-ann", "", 10**10))
+    execute_ok(table, leader, 4, EraseAccount("hash-ann"), "ann")
     erased_at = leader.applied_index
     table.run(5.0)
     assert leader.applied_index == erased_at

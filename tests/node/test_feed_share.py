@@ -23,11 +23,9 @@ from deskraft.statemachine.protocol import Command, decode_envelope
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND
 from scripts.tools.model.builders import MONTH_MS
 from scripts.tools.small_limits import limited
-from tests.node.support.member import Trio, trio
+from tests.node.support.trio import Trio
+from tests.statemachine.support.meetings import MeetingOffice
 from tests.statemachine.support.outbox import HOOK, settle, sink_of
-from tests.statemachine.support.shares import Office
-
-__all__ = ["trio"]
 
 FEED = 200
 CHANGE = SetFavourites(())
@@ -41,8 +39,8 @@ def small_feed(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         yield
 
 
-class LaggingOffice(Office):
-    """An `Office` with a webhook that never accepts events. Commands pass through the `FeedShare` admission check, as on a node."""
+class LaggingOffice(MeetingOffice):
+    """An `MeetingOffice` with a webhook that never accepts events. Commands pass through the `FeedShare` admission check, as on a node."""
 
     def __init__(self) -> None:
         super().__init__()

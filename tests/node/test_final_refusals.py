@@ -16,11 +16,9 @@ from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, Command, Envelope, encode_envelope
-from scripts.tools.members.harness import Table, real_clock_afterwards
+from scripts.tools.members.harness import Table
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.workloads.clients import Clients, Operation
-
-__all__ = ["real_clock_afterwards"]
 
 TIMEOUT_MS = 2_100
 TEAM = PutGroup("team", "Team", True)

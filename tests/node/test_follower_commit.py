@@ -9,9 +9,7 @@ import pytest
 
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.membership import Change
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table, register
 
 
 def hold_acknowledgements(table: Table) -> None:

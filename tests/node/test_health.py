@@ -8,9 +8,7 @@ import pytest
 
 from deskraft.node import member as member_module
 from scripts.tools.members.harness import register
-from tests.node.support.member import trio, until
-
-__all__ = ["trio"]
+from tests.node.support.trio import wait_until
 
 pytestmark = pytest.mark.system
 
@@ -47,5 +45,5 @@ async def test_leader_reports_a_connected_follower_that_refuses_requests(trio, l
     with monkeypatch.context() as patch:
         patch.setattr(follower._driver.core, "_apply_committed", lambda: None)
         assert (await trio.execute(leader.node_id, register("ann"))).ok
-        await until(lambda: leader.statistics().condition.not_serving == [follower.node_id], "the fault")
-    await until(lambda: not leader.statistics().condition.not_serving, "the recovery")
+        await wait_until(lambda: leader.statistics().condition.not_serving == [follower.node_id], "the fault")
+    await wait_until(lambda: not leader.statistics().condition.not_serving, "the recovery")

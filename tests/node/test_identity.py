@@ -19,8 +19,8 @@ from tests.node.support.storage import (
     BOOTSTRAP_COMMAND,
     BOOTSTRAPPED,
     SEGMENT_BYTES,
+    append_entries,
     cluster_yml,
-    extend,
     reopened,
     write_snapshot,
 )
@@ -53,7 +53,7 @@ def test_data_directory_belongs_to_one_member_of_one_cluster(disk: Disk) -> None
     with pytest.raises(StorageError, match="version 9"):
         identified(disk)
     disk.remove("identity.json")
-    extend(reopened(disk), [2])
+    append_entries(reopened(disk), [2])
     with pytest.raises(StorageError, match="owner is unknown"):
         identified(disk)
 
@@ -119,7 +119,7 @@ def test_changed_voter_list_is_rejected_until_log_has_membership(disk: Disk) -> 
         StorageError, match=r"bootstrapped with n1, n2, n3 and cluster\.yml names n1, n2, n3, n4, n5"
     ):
         data_directory.check_members(opened, first, five)
-    extend(opened, range(2, 61))
+    append_entries(opened, range(2, 61))
     write_snapshot(disk, opened, 40, ConfigurationAt(30, BOOTSTRAPPED))
     bootstrapped = data_directory.open_storage(disk, first, SEGMENT_BYTES)
     assert data_directory.check_members(bootstrapped, first, BOOTSTRAP_COMMAND) == ""
@@ -134,7 +134,7 @@ def test_member_must_listen_on_its_registered_ports(disk: Disk) -> None:
     first = identified(disk)
     opened = data_directory.open_storage(disk, first, SEGMENT_BYTES)
     data_directory.refuse_unknown_address(opened, "n2", "n2:7001", "n2:8000")
-    extend(opened, range(2, 61))
+    append_entries(opened, range(2, 61))
     write_snapshot(disk, opened, 40, ConfigurationAt(30, BOOTSTRAPPED))
     bootstrapped = data_directory.open_storage(disk, first, SEGMENT_BYTES)
     seat = BOOTSTRAPPED.by_id["n2"]

@@ -16,11 +16,9 @@ from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configurati
 from deskraft.node.runtime import keepalive
 from deskraft.node.runtime.keepalive import REST_AFTER_SECONDS, SKIP_SECONDS, Keepalive
 from deskraft.node.storage.disk_watch import HEARD_SECONDS, PROBE_SECONDS
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
-from tests.node.support.member import Trio, trio, until
+from scripts.tools.members.harness import Table, register
 from tests.node.support.pipeline import LEADER, Bench
-
-__all__ = ["real_clock_afterwards", "trio"]
+from tests.node.support.trio import Trio, wait_until
 
 
 @pytest.mark.parametrize("members", [1, 2, 3, 5])
@@ -125,7 +123,7 @@ async def test_idle_cluster_replaces_leader_that_stops_sending_keepalives(
     monkeypatch.setattr(Keepalive, "heard", noting)
     await trio.start()
     await trio.bootstrapped()
-    await until(lambda: len(senders) > 3, "keepalives")
+    await wait_until(lambda: len(senders) > 3, "keepalives")
     silent = senders[-1]
     # Stop the leader's processing, but leave its connections open.
     trio.members[silent]._driver.pipeline.stop()

@@ -11,7 +11,7 @@ from deskraft.node.replica import OutcomeUnknownError, UnavailableError
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import register
 from tests.node.support.controls import planted, with_and_without_fix
-from tests.node.support.member import Trio, until
+from tests.node.support.trio import Trio, wait_until
 
 
 @pytest.mark.system
@@ -28,7 +28,7 @@ async def test_member_restarted_with_incompatible_rules_acknowledges_nothing(tmp
         await trio.stop("n1")
         await trio.start("n1", program=Program("tomorrow's", 1, ("rules of tomorrow",) * VERSION))
         alone = trio.members["n1"]
-        await until(
+        await wait_until(
             lambda: "install compatible releases on all nodes" in (alone.not_ready_because() or ""),
             "a reason",
         )

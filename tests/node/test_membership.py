@@ -24,10 +24,8 @@ from deskraft.node.raft.membership import (
     check_admission,
     pinned,
 )
-from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, register
 from tests.node.support.controls import planted, with_and_without_fix
-
-__all__ = ["real_clock_afterwards"]
 
 
 def bootstrapped(members: int = 3) -> tuple[Table, Core]:

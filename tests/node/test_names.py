@@ -19,13 +19,12 @@ from deskraft.name_resolution import MAX_THREADS_PER_NAME, Query, Resolver
 from deskraft.node.config.cluster_file import NodeAddress
 from deskraft.node.runtime.event_loop import NodeLoop
 from scripts.tools.members.mesh import BOUND_SECONDS, Net, until
-from tests.node.support.names import names
-
-__all__ = ["names"]
 
 
 @pytest.mark.parametrize(("repeat_seconds", "threads"), [(60, 1), (0, MAX_THREADS_PER_NAME)])
-async def test_thousand_callers_of_dead_name_use_few_threads(names, monkeypatch, repeat_seconds, threads):
+async def test_thousand_callers_of_dead_name_use_few_threads(
+    name_server, monkeypatch, repeat_seconds, threads
+):
     monkeypatch.setattr(name_resolution, "REPEAT_SECONDS", repeat_seconds)
     resolver = Resolver()
     before = set(threading.enumerate())
@@ -35,26 +34,26 @@ async def test_thousand_callers_of_dead_name_use_few_threads(names, monkeypatch,
     assert await resolver.resolve("alive.test")
 
 
-async def test_returned_name_does_not_wait_for_hanging_look_up(names, monkeypatch):
+async def test_returned_name_does_not_wait_for_hanging_look_up(name_server, monkeypatch):
     monkeypatch.setattr(name_resolution, "REPEAT_SECONDS", 0)
     resolver = Resolver()
     patient, impatient = (asyncio.create_task(resolver.resolve("n3.test")) for _ in range(2))
-    await until(lambda: names.calls["n3.test"] == 2)
+    await until(lambda: name_server.calls["n3.test"] == 2)
     impatient.cancel()
-    names.ips["n3.test"] = ["127.0.0.3"]
+    name_server.ips["n3.test"] = ["127.0.0.3"]
     async with asyncio.timeout(BOUND_SECONDS):
         (result,) = await resolver.resolve("n3.test")
         assert result["host"] == "127.0.0.3"
         assert await patient == [result]
 
 
-def test_node_loop_connects_and_verifies_name_while_other_names_hang(names):
+def test_node_loop_connects_and_verifies_name_while_other_names_hang(name_server):
     authority = trustme.CA()
     server_tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority.issue_cert("localhost").configure_cert(server_tls)
     client_tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     authority.configure_trust(client_tls)
-    names.ips["localhost"] = ["::1", "127.0.0.1"]  # Only the second address listens.
+    name_server.ips["localhost"] = ["::1", "127.0.0.1"]  # Only the second address listens.
 
     async def connect():
         loop = asyncio.get_running_loop()
@@ -64,7 +63,7 @@ def test_node_loop_connects_and_verifies_name_while_other_names_hang(names):
             _, writer = await asyncio.open_connection("localhost", port, ssl=client_tls)
             writer.close()
             await writer.wait_closed()
-        assert names.calls["localhost"] == 1
+        assert name_server.calls["localhost"] == 1
         assert not any(task.done() for task in hanging)
 
     with asyncio.Runner(loop_factory=NodeLoop) as runner:
@@ -72,7 +71,7 @@ def test_node_loop_connects_and_verifies_name_while_other_names_hang(names):
 
 
 @pytest.mark.parametrize("host", ["alive.test", "silent.test"])
-async def test_running_peer_is_dialled_whatever_names_do(names, host):
+async def test_running_peer_is_dialled_whatever_names_do(name_server, host):
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
     net = Net()
     try:
@@ -86,7 +85,7 @@ async def test_running_peer_is_dialled_whatever_names_do(names, host):
         await net.close()
 
 
-async def test_client_passes_dead_name_without_using_callers_pool(names):
+async def test_client_passes_dead_name_without_using_callers_pool(name_server):
     asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
 
     async def respond(request):
@@ -103,8 +102,8 @@ async def test_client_passes_dead_name_without_using_callers_pool(names):
     assert await asyncio.wait_for(asyncio.to_thread(lambda: True), BOUND_SECONDS)
 
 
-async def test_node_warns_of_own_advertised_name(names, caplog):
-    names.ips["typo.test"] = []
+async def test_node_warns_of_own_advertised_name(name_server, caplog):
+    name_server.ips["typo.test"] = []
     await warn_of_advertised_names(NodeAddress("alive.test", 7001, "127.0.0.1", 8001))
     assert not caplog.text
     await warn_of_advertised_names(NodeAddress("alive.test", 7001, "typo.test", 8001))

@@ -22,8 +22,7 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.statemachine.accounts.audit import rules as audit
 from scripts.tools.model.builders import World
-from tests.node.support.disaster_recovery import left_by
-from tests.node.support.verification import KEY, SEGMENT_BYTES
+from tests.node.support.data_directories import KEY, SEGMENT_BYTES, directory_with_bookings
 
 pytestmark = pytest.mark.system
 
@@ -71,7 +70,7 @@ def restore(
 
 def recover(stored: Configuration, survivors: tuple[int, ...], options: str = "") -> Result:
     for number in () if Path("saved").exists() else survivors:
-        left_by(Path("saved"), number, 2, members=stored)
+        directory_with_bookings(Path("saved"), number, 2, members=stored)
     return deskraft(f"cluster recover --from saved --yes {options}")
 
 

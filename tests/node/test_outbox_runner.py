@@ -14,7 +14,7 @@ from deskraft.node.delivery.transports import Delivered, Delivery, Result
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from scripts.tools.members.outbox_world import book, only_bookings, with_hooks
-from tests.node.support.outbox_runner import FakeGround
+from tests.node.support.fakes import FakeOutboxHost
 
 SOON_SECONDS = 20.0
 
@@ -46,7 +46,7 @@ async def test_hung_and_failed_deliveries_are_retried(monkeypatch: pytest.Monkey
     monkeypatch.setattr(outbox_runner, "POLL_SECONDS", 0.01)
     world = with_hooks("hook")
     places = [book(world), book(world)]
-    ground, transport = FakeGround(world), FakeTransport()
+    ground, transport = FakeOutboxHost(world), FakeTransport()
     task = asyncio.create_task(OutboxRunner(ground, {"webhook": transport}, "demo", random.Random(1)).run())
     try:
         async with asyncio.timeout(SOON_SECONDS):
@@ -71,7 +71,7 @@ async def test_outbox_restarts_after_unexpected_exception(monkeypatch: pytest.Mo
     world = with_hooks("hook")
     places = [book(world), book(world)]
 
-    class Defective(FakeGround):
+    class Defective(FakeOutboxHost):
         failed = False
 
         async def execute(self, command: Command, **arguments: object) -> Outcome:
@@ -108,7 +108,7 @@ async def test_webhook_backlog_is_delivered_without_waiting_for_further_turns(
     transport = FakeTransport()
     transport.attempts = 2  # Skip the transport's two failing attempts.
     task = asyncio.create_task(
-        OutboxRunner(FakeGround(world), {"webhook": transport}, "demo", random.Random(1)).run()
+        OutboxRunner(FakeOutboxHost(world), {"webhook": transport}, "demo", random.Random(1)).run()
     )
     try:
         async with asyncio.timeout(SOON_SECONDS):

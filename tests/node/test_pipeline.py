@@ -22,11 +22,9 @@ from deskraft.node.storage.snapshot_files import SnapshotWriter
 from deskraft.node.storage.wal import frame_size_bytes
 from deskraft.statemachine.accounts.users.model import User
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND as FIRST_COMMAND
-from scripts.tools.members.harness import envelope, real_clock_afterwards
+from scripts.tools.members.harness import envelope
 from tests.node.support.controls import planted, with_and_without_fix
 from tests.node.support.pipeline import BOOTSTRAP_COMMAND, LEADER, Bench
-
-__all__ = ["real_clock_afterwards"]
 
 
 def with_journal() -> Bench:

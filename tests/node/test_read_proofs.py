@@ -7,9 +7,7 @@ from msgspec.structs import replace
 
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.membership import Change
-from scripts.tools.members.harness import Table, real_clock_afterwards
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table
 
 
 def responds_at_once(table: Table, requester: str, version: int = 2) -> bool:

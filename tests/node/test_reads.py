@@ -14,10 +14,7 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Send
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.proposals import PendingCommands, ProposalQueue
-from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, envelope, real_clock_afterwards, register
-
-__all__ = ["real_clock_afterwards"]
-
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, envelope, register
 
 # Linearizable reads.
 

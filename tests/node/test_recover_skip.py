@@ -32,14 +32,13 @@ from deskraft.statemachine.registry import REGISTERED
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP
 from deskraft.statemachine.versions import VERSIONS
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
-from tests.node.support.disaster_recovery import config
-from tests.node.support.verification import SEGMENT_BYTES, Member, contents
+from tests.node.support.data_directories import SEGMENT_BYTES, DirectoryBuilder, config_for, contents
 
 
 def members(data, history, version=1, count=3):
     """Create `count` member directories whose logs all contain `history`. Return the directories and the last log index."""
     for number in range(1, count + 1):
-        member = Member(data / f"n{number}", number=number)
+        member = DirectoryBuilder(data / f"n{number}", number=number)
         for each in range(2, version + 1):
             assert member.world.do(RaiseVersion(each)).ok
         member.book(0)
@@ -80,7 +79,7 @@ def recovered(folders, **options):
     _, survivor = best_survivor(folders, SEGMENT_BYTES, **options)
     # Writing and scanning journal segments of the real size would take most of the time.
     with patch.object(new_cluster, "SegmentedLog", partial(SegmentedLog, segment_bytes=SEGMENT_BYTES)):
-        made = recovery.recover(survivor, config(folders[0].parent)).directories
+        made = recovery.recover(survivor, config_for(folders[0].parent)).directories
     assert [each.faults for each in examine_directories(made, SEGMENT_BYTES)] == [[]] * 3
     with ReadOnlyDisk(made[0]) as disk:
         _, state = snapshot_files.load(disk, snapshot_files.published(disk)[-1])

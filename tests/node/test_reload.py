@@ -11,7 +11,7 @@ import pytest
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.reload import TAKEN_UP, reread
 from deskraft.node.config.yaml_source import ConfigValueError
-from tests.node.support.config import GOOD
+from tests.node.support.cluster_file import VALID_CONFIG
 
 ROOT = Path(__file__).resolve().parents[2]
 MORE = """\
@@ -35,9 +35,9 @@ snapshot_every_entries: 7
 def test_changed_setting_is_applied_or_reported_as_needing_restart(tmp_path: Path) -> None:
     """Settings that need a restart keep their old values and are reported again on the next reload."""
     path = tmp_path / "cluster.yml"
-    path.write_text(GOOD, encoding="utf-8")
+    path.write_text(VALID_CONFIG, encoding="utf-8")
     before = load_config(path)
-    changed = GOOD.replace("127.0.0.1:7002", "127.0.0.1:7902").replace("name: ", "name: Other ")
+    changed = VALID_CONFIG.replace("127.0.0.1:7002", "127.0.0.1:7902").replace("name: ", "name: Other ")
     changed = changed.replace('api: "127.0.0.1:8001"', 'api: "127.0.0.1:8001", url: https://n1.example.org')
     path.write_text(changed.replace('"Коворкинг на Мясницкой"', "") + MORE, encoding="utf-8")
     file = load_config(path)
@@ -49,7 +49,7 @@ def test_changed_setting_is_applied_or_reported_as_needing_restart(tmp_path: Pat
     assert (read.config.outbox, read.config.web) == (file.outbox, replace(file.web, metrics=None))
     assert read.config.snapshot_every_entries == before.snapshot_every_entries
     assert reread(read.config, file)[1:] == ([], read.restart)
-    path.write_text(GOOD.replace("cluster: demo", "cluster: other"), encoding="utf-8")
+    path.write_text(VALID_CONFIG.replace("cluster: demo", "cluster: other"), encoding="utf-8")
     with pytest.raises(ConfigValueError, match="belongs to demo, not to other"):
         reread(before, load_config(path))
 
@@ -57,7 +57,7 @@ def test_changed_setting_is_applied_or_reported_as_needing_restart(tmp_path: Pat
 def test_member_added_at_runtime_reloads_everything_but_addresses_and_paths(tmp_path: Path) -> None:
     """A joined member's addresses and directories come from its command line, not from the config file."""
     path = tmp_path / "cluster.yml"
-    path.write_text(GOOD + MORE, encoding="utf-8")
+    path.write_text(VALID_CONFIG + MORE, encoding="utf-8")
     file = load_config(path)
     nodes = {"n2": file.nodes["n2"], "n4": file.nodes["n1"]}
     joined = replace(file, joined_by=file.initial_configuration, nodes=nodes, data_dir=tmp_path / "other")
@@ -72,8 +72,10 @@ def test_certificates_are_reloaded_only_where_tls_is_already_enabled(tmp_path: P
     """Enabling or disabling TLS on a port needs a restart."""
     path = tmp_path / "cluster.yml"
     files = "cert_file: {0}.pem, key_file: a.key"
-    first = GOOD + f"tls: {{{files.format('a')}}}\n"
-    second = GOOD + f"tls: {{{files.format('b')}}}\npeer_tls: {{{files.format('b')}, ca_file: ca.pem}}\n"
+    first = VALID_CONFIG + f"tls: {{{files.format('a')}}}\n"
+    second = (
+        VALID_CONFIG + f"tls: {{{files.format('b')}}}\npeer_tls: {{{files.format('b')}, ca_file: ca.pem}}\n"
+    )
     path.write_text(first, encoding="utf-8")
     before = load_config(path)
     path.write_text(second, encoding="utf-8")

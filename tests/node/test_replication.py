@@ -22,11 +22,9 @@ from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import Entry, RaftLog
 from deskraft.node.storage import wal
 from deskraft.statemachine.protocol import encode_batch
-from scripts.tools.members.harness import HarnessNode, Table, envelope, real_clock_afterwards, register
+from scripts.tools.members.harness import HarnessNode, Table, envelope, register
 from scripts.tools.members.virtual import EPOCH_MS
-from tests.node.support.replication import snapshot_into
-
-__all__ = ["real_clock_afterwards"]
+from tests.node.support.stepped_clusters import install_snapshot
 
 
 def batch(request_id: int, name: str) -> bytes:
@@ -451,7 +449,7 @@ def test_follower_awaiting_snapshot_causes_little_traffic() -> None:
     assert not any(isinstance(message, m.AppendEntries) for message in to_it)
     assert not leader.busy
     assert table.execute(other, 300, register("meanwhile")).ok
-    snapshot_into(table, away, leader)
+    install_snapshot(table, away, leader)
     leader.snapshot_shipped(away, table.core(away).journal.last_index)
     assert table.run(3.0, table.agreed)
     assert table.core(away).state.checksum() == leader.state.checksum()

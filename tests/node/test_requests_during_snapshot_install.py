@@ -9,11 +9,9 @@ from deskraft.statemachine.keys import key_name
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
+from scripts.tools.members.harness import Table, envelope, register
 from tests.node.support.controls import planted, with_and_without_fix
-from tests.node.support.replication import snapshot_into
-
-__all__ = ["real_clock_afterwards"]
+from tests.node.support.stepped_clusters import install_snapshot
 
 
 def behind(table: Table) -> tuple[str, str]:
@@ -32,7 +30,7 @@ def test_outcome_in_snapshot_resolves_only_matching_pending_request() -> None:
     for request_id, command, fingerprint in ((98, register("ann"), b"f"), (99, register("bob"), b"other")):
         data = envelope(request_id, command, key="k", fingerprint=fingerprint)
         assert node.alive.execute(request_id, data, 5.0)
-    snapshot_into(table, away, table.core(leader_id))
+    install_snapshot(table, away, table.core(leader_id))
     node.turn()
     assert node.answers[98] == table.nodes[leader_id].answers[5]
     assert node.answers[99].code == "key-reused"
@@ -59,7 +57,7 @@ def test_forwarded_command_fails_as_unknown_after_snapshot_install(
     node = table.nodes[away]
     assert node.execute(99, register("bob"), timeout_seconds=1.0)
     snapshot = table.core(leader_id)
-    snapshot_into(table, away, snapshot)
+    install_snapshot(table, away, snapshot)
     table.crash(leader_id)
     table.run(2.0)
     assert node.failures == {99: "unknown" if guarded else "unavailable"}

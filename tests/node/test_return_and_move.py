@@ -14,9 +14,7 @@ from deskraft.node.raft.membership import Change
 from deskraft.node.replica import UnavailableError
 from scripts.tools.members.harness import register
 from scripts.tools.ports import free_port
-from tests.node.support.member import BOUND_SECONDS, Trio, trio, until
-
-__all__ = ["trio"]
+from tests.node.support.trio import BOUND_SECONDS, Trio, wait_until
 
 
 @pytest.mark.system
@@ -49,7 +47,7 @@ async def test_member_that_is_catching_up_refuses_requests_instead_of_holding_th
                 session_id="",
                 timeout_seconds=BOUND_SECONDS,
             )
-    await until(lambda: member.not_ready_because() is None, "the member has caught up")
+    await wait_until(lambda: member.not_ready_because() is None, "the member has caught up")
     assert await member.read_index(BOUND_SECONDS) >= last.index
     assert "early" not in trio.users("n3")
 
@@ -60,7 +58,7 @@ async def test_member_knows_the_time_only_once_it_has_heard_a_majority(trio: Tri
     await asyncio.sleep(1)
     assert not member.knows_time()
     await trio.start("n2")
-    await until(member.knows_time, "a majority's clocks")
+    await wait_until(member.knows_time, "a majority's clocks")
     await trio.stop("n2")
     await asyncio.sleep(FRESH_SECONDS + 1)
     assert member.knows_time()
@@ -81,7 +79,7 @@ async def test_moved_member_is_dialled_at_its_address_in_the_log(trio: Trio) -> 
     async with await asyncio.start_server(accept, "127.0.0.1", port):
         for change in (Change("remove", "n3"), Change("add", "n3", f"127.0.0.1:{port}", "127.0.0.1:2")):
             await trio.members["n1"].change_members(change, BOUND_SECONDS)
-        await until(dialled.is_set, "a founder dials the new address")
+        await wait_until(dialled.is_set, "a founder dials the new address")
 
 
 async def test_snapshots_keep_the_replay_at_a_restart_short(
@@ -94,7 +92,9 @@ async def test_snapshots_keep_the_replay_at_a_restart_short(
         await trio.execute("n1", register(f"user{number}"))
     member = trio.members["n1"]
     # Each entry has one command, so twenty entries use up the budget.
-    await until(lambda: member.applied_index - member.statistics().snapshot_index < 20, "a recent snapshot")
+    await wait_until(
+        lambda: member.applied_index - member.statistics().snapshot_index < 20, "a recent snapshot"
+    )
     assert member.statistics().snapshots_written <= 5
 
 
@@ -108,7 +108,7 @@ async def test_every_member_writes_the_postponed_snapshot_without_another_write(
     for number in range(30):
         await trio.execute("n1", register(f"user{number}"))
     recent_index = trio.members["n1"].applied_index - 20
-    await until(
+    await wait_until(
         lambda: all(member.statistics().snapshot_index > recent_index for member in trio.members.values()),
         "a recent snapshot on every member",
     )

@@ -10,9 +10,7 @@ from deskraft.node import snapshot_transfer
 from deskraft.node.pipeline import Pipeline
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft.membership import Change
-from scripts.tools.members.harness import Table, real_clock_afterwards, register
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import Table, register
 
 _NUMBERS = count(100)
 

@@ -10,11 +10,9 @@ from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaitingEnded
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import Table, real_clock_afterwards
+from scripts.tools.members.harness import Table
 from scripts.tools.members.virtual import EPOCH_MS
-from tests.node.support.scheduled_actions import execute
-
-__all__ = ["real_clock_afterwards"]
+from tests.node.support.stepped_clusters import execute_ok
 
 # This 5-minute time slot starts 200 seconds after the simulated clock's start.
 FIRST_CELL = EPOCH_MS // 300_000 + 1
@@ -24,13 +22,13 @@ GRID = ((FIRST_CELL, 14),)
 def somebody_waits(table: Table) -> Core:
     """Bootstrap a cluster with one waitlist entry for a slot that starts in less than 200 seconds, and return the leader."""
     leader = table.bootstrapped("n1")
-    execute(table, leader, 2, OpenSession("s-root", "root", "hash-root", "", 10**10))
-    execute(table, leader, 5, RegisterUser("ann", "ann", "ann", "hash-ann"))
-    execute(table, leader, 6, OpenSession("s-ann", "ann", "hash-ann", "", 10**10))
+    execute_ok(table, leader, 2, OpenSession("s-root", "root", "hash-root", "", 10**10))
+    execute_ok(table, leader, 5, RegisterUser("ann", "ann", "ann", "hash-ann"))
+    execute_ok(table, leader, 6, OpenSession("s-ann", "ann", "hash-ann", "", 10**10))
     space = leader.state.spaces.by_id["hq"]
     grid = DayGrid(space.revision, space.slot_cells, GRID)
-    execute(table, leader, 3, BookSeat("b", "hq", "A1", FIRST_CELL, 1, grid), "root")
-    execute(table, leader, 4, JoinWaitlist("w", BookSeat("bw", "hq", "A1", FIRST_CELL, 1, grid)), "ann")
+    execute_ok(table, leader, 3, BookSeat("b", "hq", "A1", FIRST_CELL, 1, grid), "root")
+    execute_ok(table, leader, 4, JoinWaitlist("w", BookSeat("bw", "hq", "A1", FIRST_CELL, 1, grid)), "ann")
     assert table.run(2.0, table.agreed)
     assert leader.state.due_ms == FIRST_CELL * 300_000
     return leader

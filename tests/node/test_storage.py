@@ -24,8 +24,8 @@ from deskraft.node.storage.snapshot_files import (
 from scripts.tools.simulator.disk import SimDisk, SimulatedCrashError
 from tests.node.support.storage import (
     IN_FORCE,
+    append_entries,
     entry,
-    extend,
     flush,
     reopened,
     some_state,
@@ -42,11 +42,11 @@ def test_journal_round_trip_with_truncation_and_vote(disk: Disk) -> None:
     """Appended, truncated and rewritten entries, the term and the vote are unchanged by repeated reopening."""
     opened = reopened(disk)
     assert opened.head is None
-    extend(opened, range(2, 30))
+    append_entries(opened, range(2, 30))
     opened.journal.deleteEntriesFrom(20 - opened.journal.first_index)
     opened.journal.setCurrentTerm(3, "n2")
     flush(opened)
-    extend(opened, range(20, 25), term=3)
+    append_entries(opened, range(20, 25), term=3)
     for _ in range(2):
         again = reopened(disk).journal
         assert again.entries == opened.journal.entries
@@ -100,7 +100,7 @@ def test_frame_with_invalid_content_fails_startup(disk: Disk, content: bytes) ->
 def test_restart_combines_snapshot_with_later_journal_entries(disk: Disk) -> None:
     """After a restart, the log starts with the two entries stored in the snapshot and continues with the journal's entries."""
     opened = reopened(disk)
-    extend(opened, range(2, 61))
+    append_entries(opened, range(2, 61))
     write_snapshot(disk, opened, 40)
     data_directory.drop_old(disk, opened.log)
     again = reopened(disk)
@@ -114,7 +114,7 @@ def test_restart_combines_snapshot_with_later_journal_entries(disk: Disk) -> Non
 def test_compaction_keeps_journal_needed_by_older_snapshot(disk: Disk) -> None:
     """If the newest snapshot is removed, the previous snapshot and the journal still contain all data."""
     opened = reopened(disk)
-    extend(opened, range(2, 301))
+    append_entries(opened, range(2, 301))
     for index in (50, 120, 250, 290):
         write_snapshot(disk, opened, index)
         data_directory.drop_old(disk, opened.log)
@@ -135,7 +135,7 @@ def test_compaction_keeps_journal_needed_by_older_snapshot(disk: Disk) -> None:
 def test_gap_between_snapshot_and_journal_fails_startup(disk: Disk) -> None:
     """If the snapshots are missing or too old, the entries before the compacted journal are lost, so opening must fail."""
     opened = reopened(disk)
-    extend(opened, range(2, 301))
+    append_entries(opened, range(2, 301))
     for index in (10, 200, 250):
         write_snapshot(disk, opened, index)
     kept = disk.read(snapshot_files.snapshot_name(10))
@@ -152,7 +152,7 @@ def test_gap_between_snapshot_and_journal_fails_startup(disk: Disk) -> None:
 def test_snapshot_without_journal_fails_startup(disk: Disk) -> None:
     """Without its journal, a member would lose its vote and all entries that it acknowledged after the snapshot."""
     opened = reopened(disk)
-    extend(opened, range(2, 61))
+    append_entries(opened, range(2, 61))
     write_snapshot(disk, opened, 40)
     opened.log.close()
     for name in disk.names():
@@ -165,9 +165,9 @@ def test_snapshot_without_journal_fails_startup(disk: Disk) -> None:
 def test_received_snapshot_overrides_conflicting_journal_on_restart(disk: Disk) -> None:
     """The process crashed after storing the leader's snapshot but before resetting its journal, so the snapshot replaces the log."""
     opened = reopened(disk)
-    extend(opened, range(2, 61), term=2)
+    append_entries(opened, range(2, 61), term=2)
     source = reopened(other := SimDisk(random.Random(2)))
-    extend(source, range(2, 101), term=5)
+    append_entries(source, range(2, 101), term=5)
     name = write_snapshot(other, source, 50)
     disk.create(name).write_durably(other.read(name), 0)
     for _ in range(2):
@@ -198,14 +198,14 @@ def test_data_directory_is_locked_to_one_process(tmp_path: Path) -> None:
 def snapshot_bytes() -> bytes:
     disk = SimDisk(random.Random(1))
     opened = reopened(disk)
-    extend(opened, range(2, 41))
+    append_entries(opened, range(2, 41))
     return disk.read(write_snapshot(disk, opened, 40))
 
 
 def damaged_disk(content: bytes, name: str = snapshot_files.snapshot_name(40)) -> SimDisk:
     """Return a member's disk with a journal up to entry 40 and a snapshot file that contains `content`."""
     disk = SimDisk(random.Random(1))
-    extend(reopened(disk), range(2, 41))
+    append_entries(reopened(disk), range(2, 41))
     disk.create(name).write_durably(content, 0)
     return disk
 
@@ -305,7 +305,7 @@ def test_crash_during_snapshot_and_compaction_loses_nothing(seed: int) -> None:
     for call in range(60):
         disk = SimDisk(random.Random(seed * 1000 + call))
         opened = reopened(disk)
-        extend(opened, range(2, 301))
+        append_entries(opened, range(2, 301))
         write_snapshot(disk, opened, 100)
         write_snapshot(disk, opened, 200)
         disk.crash_in = call
@@ -338,7 +338,7 @@ def test_crash_while_purging_erased_user_data_keeps_log_and_vote(seed: int) -> N
     for call in range(80):
         disk = SimDisk(random.Random(seed * 1000 + call))
         opened = reopened(disk)
-        extend(opened, range(2, 301))
+        append_entries(opened, range(2, 301))
         write_snapshot(disk, opened, 100)
         write_snapshot(disk, opened, 200)
         disk.crash_in = call
@@ -355,7 +355,7 @@ def test_crash_while_purging_erased_user_data_keeps_log_and_vote(seed: int) -> N
         assert again.head.last_index in (200, 290)
         assert again.journal.entries == opened.journal.entries[again.head.last_index - 2 :]
         assert (again.journal.term, again.journal.vote) == (1, "n1")
-        extend(again, range(301, 310))
+        append_entries(again, range(301, 310))
         assert reopened(disk).journal.entries == again.journal.entries
         if finished:
             held = b"".join(disk.read(name) for name in disk.names())
@@ -370,13 +370,13 @@ def test_crash_while_purging_erased_user_data_keeps_log_and_vote(seed: int) -> N
 def test_crash_during_snapshot_install_leaves_old_log_or_snapshot(seed: int) -> None:
     """After a crash at any system call, the member has its complete old log or the snapshot, and always keeps its term and vote."""
     source = reopened(other := SimDisk(random.Random(2)))
-    extend(source, range(2, 101), term=5)
+    append_entries(source, range(2, 101), term=5)
     name = write_snapshot(other, source, 90)
     content = other.read(name)
     for call in range(60):
         disk = SimDisk(random.Random(seed * 1000 + call))
         opened = reopened(disk)
-        extend(opened, range(2, 201 if seed % 2 else 61), term=2)
+        append_entries(opened, range(2, 201 if seed % 2 else 61), term=2)
         opened.journal.setCurrentTerm(6, "n3")
         flush(opened)
         old = list(opened.journal.entries)
@@ -409,11 +409,11 @@ def test_crash_during_snapshot_install_leaves_old_log_or_snapshot(seed: int) -> 
 def test_crash_while_restart_completes_snapshot_install_is_safe() -> None:
     """The restart that completes an interrupted install also crashes at each system call, and the next start still recovers the snapshot."""
     source = reopened(other := SimDisk(random.Random(2)))
-    extend(source, range(2, 101), term=5)
+    append_entries(source, range(2, 101), term=5)
     name = write_snapshot(other, source, 90)
     for call in range(30):
         disk = SimDisk(random.Random(call))
-        extend(reopened(disk), range(2, 61), term=2)
+        append_entries(reopened(disk), range(2, 61), term=2)
         file = disk.create(name)
         file.write_durably(other.read(name), 0)
         disk.sync_directory()

@@ -22,8 +22,7 @@ from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.state import State
 from scripts.tools.model.builders import NOW_MS, World
-from tests.node.support.disaster_recovery import left_by
-from tests.node.support.verification import KEY, SEGMENT_BYTES
+from tests.node.support.data_directories import KEY, SEGMENT_BYTES, directory_with_bookings
 
 DAY_MS = 86_400_000
 TODAY_MS = NOW_MS + 425 * DAY_MS + 60_000
@@ -126,7 +125,7 @@ def test_recover_needs_more_than_yes_to_permit_the_leap(
         recovery, "best_survivor", partial(recovery.best_survivor, segment_bytes=SEGMENT_BYTES)
     )
     for number in range(1, survivors + 1):
-        left_by(Path("saved"), number, 2, members=MEMBERS)
+        directory_with_bookings(Path("saved"), number, 2, members=MEMBERS)
     result = deskraft(f"cluster recover --from saved {options}", typed)
     assert DATES in result.stderr
     if expected == "unchanged":

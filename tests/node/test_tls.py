@@ -23,7 +23,7 @@ from deskraft.node.transport import certificates, handshake
 from deskraft.node.transport.certificates import Certificate, Certificates, is_for
 from deskraft.node.transport.handshake import Dialler, LinkError, Listener, Party
 from scripts.tools.members.mesh import LINES, STRANGER, WELCOME, Net, read_until_closed, until
-from tests.node.support.config import GOOD
+from tests.node.support.cluster_file import VALID_CONFIG
 
 HERE = "127.0.0.1"
 
@@ -35,14 +35,14 @@ async def net() -> AsyncIterator[Net]:
     await net.close()
 
 
-class Office:
+class CertificateAuthority:
     """A test certificate authority that issues node certificates."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self.authority = Authority.create(folder / "certs", "desks")
         config = folder / "cluster.yml"
-        config.write_text(GOOD, encoding="utf-8")
+        config.write_text(VALID_CONFIG, encoding="utf-8")
         self._config = load_config(config)
 
     def config(self, mode: str = "require", *, file: str = "n1") -> Config:
@@ -60,11 +60,11 @@ class Office:
 
 
 @pytest.fixture
-def office(tmp_path: Path) -> Office:
-    return Office(tmp_path)
+def office(tmp_path: Path) -> CertificateAuthority:
+    return CertificateAuthority(tmp_path)
 
 
-async def test_tls_hides_peer_traffic_from_eavesdropper(net: Net, office: Office) -> None:
+async def test_tls_hides_peer_traffic_from_eavesdropper(net: Net, office: CertificateAuthority) -> None:
     """A password hash is visible in captured plaintext traffic, but not in TLS traffic. Frames of every size arrive intact in both modes."""
     secret = b"$argon2id$v=19$m=19456 ada@example.org"
     for encrypted in (False, True):
@@ -85,7 +85,7 @@ async def test_tls_hides_peer_traffic_from_eavesdropper(net: Net, office: Office
 
 
 @pytest.mark.system
-def test_tls_encryption_and_rollout_work_on_uvloop(office: Office) -> None:
+def test_tls_encryption_and_rollout_work_on_uvloop(office: CertificateAuthority) -> None:
     """Nodes run on uvloop, which has its own TLS implementation."""
 
     async def play() -> None:
@@ -101,7 +101,7 @@ def test_tls_encryption_and_rollout_work_on_uvloop(office: Office) -> None:
 
 
 @pytest.mark.usefixtures("skipped_waits")
-async def test_plaintext_peer_is_refused_when_tls_is_required(net: Net, office: Office) -> None:
+async def test_plaintext_peer_is_refused_when_tls_is_required(net: Net, office: CertificateAuthority) -> None:
     """Even though the plaintext peer has the cluster secret, no connection comes up in either direction."""
     one, two = await net.end("n1", certificate=office.of("n1")), await net.end("n2")
     await until(lambda: one.mesh.refused >= 3)
@@ -113,11 +113,11 @@ async def test_plaintext_peer_is_refused_when_tls_is_required(net: Net, office: 
 
 
 async def test_certificate_from_another_authority_is_refused(
-    net: Net, office: Office, tmp_path: Path, caplog: pytest.LogCaptureFixture
+    net: Net, office: CertificateAuthority, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     """Both sides refuse the other's certificate and log the reason."""
     (tmp_path / "other").mkdir()
-    other = Office(tmp_path / "other")
+    other = CertificateAuthority(tmp_path / "other")
     one = await net.end("n1", certificate=office.of("n1"))
     two = await net.end("n2", certificate=other.of("n2"))
     await until(lambda: caplog.text.count("its certificate is refused: ") == 2)
@@ -126,7 +126,7 @@ async def test_certificate_from_another_authority_is_refused(
 
 
 async def test_certificate_for_another_host_is_refused(
-    net: Net, office: Office, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+    net: Net, office: CertificateAuthority, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A certificate from the right authority but for another host is refused, whether its holder listens or dials."""
     # Disable the startup check, which would reject the node's own certificate.
@@ -140,7 +140,7 @@ async def test_certificate_for_another_host_is_refused(
 
 
 async def test_moved_member_is_accepted_once_its_new_host_is_recorded(
-    net: Net, office: Office, caplog: pytest.LogCaptureFixture
+    net: Net, office: CertificateAuthority, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The certificate is checked against the host in the cluster's membership, even though the config file names the old host."""
     one = await net.end("n1", certificate=office.of("n1"))
@@ -153,7 +153,9 @@ async def test_moved_member_is_accepted_once_its_new_host_is_recorded(
     await until(lambda: bool(one.accepted))
 
 
-async def test_removed_member_is_refused_despite_valid_certificate(net: Net, office: Office) -> None:
+async def test_removed_member_is_refused_despite_valid_certificate(
+    net: Net, office: CertificateAuthority
+) -> None:
     """Admission checks the cluster's membership, so no certificate revocation list is needed."""
     await net.end("n1", certificate=office.of("n1"), refuses={"n2": STRANGER})
     two = await net.end("n2", certificate=office.of("n2"))
@@ -162,7 +164,7 @@ async def test_removed_member_is_refused_despite_valid_certificate(net: Net, off
 
 
 @pytest.mark.usefixtures("skipped_waits")
-async def test_tls_is_turned_on_member_by_member(net: Net, office: Office) -> None:
+async def test_tls_is_turned_on_member_by_member(net: Net, office: CertificateAuthority) -> None:
     """In `accept` mode one port takes both TLS and plaintext. Switching to `require` succeeds only once all connections use TLS."""
     one, two = await net.end("n1", certificate=office.of("n1", "accept")), await net.end("n2")
     await until(lambda: "n2" in one.up and "n1" in two.up)
@@ -183,7 +185,9 @@ async def test_tls_is_turned_on_member_by_member(net: Net, office: Office) -> No
 
 
 @pytest.mark.usefixtures("skipped_waits")
-async def test_tls_requirement_in_raft_log_overrides_config_file(net: Net, office: Office) -> None:
+async def test_tls_requirement_in_raft_log_overrides_config_file(
+    net: Net, office: CertificateAuthority
+) -> None:
     """The requirement closes plaintext connections, and an outdated config file does not lift it. No member proposes it while a
     peer lacks TLS.
     """
@@ -208,7 +212,7 @@ async def test_tls_requirement_in_raft_log_overrides_config_file(net: Net, offic
 @pytest.mark.system
 @pytest.mark.usefixtures("skipped_waits")
 async def test_peer_that_ignores_tls_hello_is_dialled_in_plaintext(
-    net: Net, office: Office, monkeypatch: pytest.MonkeyPatch
+    net: Net, office: CertificateAuthority, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Release 0.2.0 mistakes a TLS ClientHello for the start of a long hello, and waits silently for the rest."""
     monkeypatch.setattr(handshake, "_HELLO_BEGINS", ANY)  # Accept any first bytes, as release 0.2.0 does.
@@ -219,7 +223,9 @@ async def test_peer_that_ignores_tls_hello_is_dialled_in_plaintext(
     await until(lambda: b"hello" in two.payloads("n1"))
 
 
-async def test_renewed_certificate_is_used_for_new_connections(net: Net, office: Office) -> None:
+async def test_renewed_certificate_is_used_for_new_connections(
+    net: Net, office: CertificateAuthority
+) -> None:
     """Existing connections stay open, and members with old and renewed certificates can still connect to each other."""
     one, two = [await net.end(node_id, certificate=office.of(node_id)) for node_id in ("n1", "n2")]
     await until(lambda: "n2" in one.up and "n1" in two.up)
@@ -239,7 +245,7 @@ async def test_renewed_certificate_is_used_for_new_connections(net: Net, office:
     "sent", [b"", b"\x16", b"\x16\x03\x01\x02"], ids=["silence", "a byte", "half a hello"]
 )
 @pytest.mark.usefixtures("skipped_waits")
-async def test_stalled_tls_handshake_is_closed(net: Net, office: Office, sent: bytes) -> None:
+async def test_stalled_tls_handshake_is_closed(net: Net, office: CertificateAuthority, sent: bytes) -> None:
     """The listener closes the connection without a response, within twice the handshake timeout."""
     await net.end("n1", certificate=office.of("n1"))
     reader, writer = await net.stranger()
@@ -266,10 +272,10 @@ def test_handshake_is_bound_to_tls_certificates() -> None:
             responded(dialled, listened)
 
 
-def breaks(spoil: Callable[[Path], object]) -> Callable[[Office], Config]:
+def breaks(spoil: Callable[[Path], object]) -> Callable[[CertificateAuthority], Config]:
     """Return a function that issues n1's certificate, damages the files with `spoil` and returns the node's config."""
 
-    def make(office: Office) -> Config:
+    def make(office: CertificateAuthority) -> Config:
         office.authority.issue("n1", [HERE], 9)
         spoil(office.authority.folder)
         return office.config()
@@ -287,12 +293,12 @@ def breaks(spoil: Callable[[Path], object]) -> Callable[[Office], Config]:
         (breaks(lambda folder: (folder / "ca.key").replace(folder / "n1.key")), "is not the key of the"),
         (breaks(lambda folder: Authority.open(folder).issue("n1", ["10.9.9.9"], 9)), "IP address mismatch"),
         (breaks(lambda folder: Authority.open(folder).issue("n1", [HERE], 0)), "certificate has expired"),
-        (breaks(lambda folder: Office(folder)), "unable to get"),
+        (breaks(lambda folder: CertificateAuthority(folder)), "unable to get"),
     ],
     ids=["missing", "no certificate", "no key", "open", "another key", "another host", "expired", "foreign"],
 )
 def test_unusable_own_certificate_is_rejected_on_load(
-    office: Office, make: Callable[[Office], Config], expected: str
+    office: CertificateAuthority, make: Callable[[CertificateAuthority], Config], expected: str
 ) -> None:
     """The error is a single line that names the key in cluster.yml."""
     config = make(office)
@@ -305,7 +311,7 @@ def test_unusable_own_certificate_is_rejected_on_load(
     assert expected in caught.value.text and "\n" not in caught.value.text
 
 
-def test_expiring_or_expired_certificate_is_reported(office: Office) -> None:
+def test_expiring_or_expired_certificate_is_reported(office: CertificateAuthority) -> None:
     """The warning starts two weeks before the certificate expires."""
     assert Certificates(peers=office.of("n1", days=15)).ending() == []
     (line,) = Certificates(peers=office.of("n1", days=13)).ending()
@@ -314,7 +320,9 @@ def test_expiring_or_expired_certificate_is_reported(office: Office) -> None:
     assert line.startswith("the certificate of peer_tls ended on 20")
 
 
-def test_certificate_matches_host_by_ip_dns_name_or_single_label_wildcard(office: Office) -> None:
+def test_certificate_matches_host_by_ip_dns_name_or_single_label_wildcard(
+    office: CertificateAuthority,
+) -> None:
     """IP addresses match by value, DNS names match case-insensitively, and a wildcard matches exactly one label."""
     issued = office.authority.issue("n1", ["10.0.0.1", "::1", "n1.example.org", "*.desks.example"], 9)
     certificate = ssl.PEM_cert_to_DER_cert(issued.cert_file.read_text())
@@ -325,7 +333,7 @@ def test_certificate_matches_host_by_ip_dns_name_or_single_label_wildcard(office
 
 
 def test_ca_is_never_overwritten_and_renewed_certificate_keeps_its_hosts(
-    office: Office, tmp_path: Path
+    office: CertificateAuthority, tmp_path: Path
 ) -> None:
     folder = office.authority.folder
     before = (folder / "ca.key").read_bytes()

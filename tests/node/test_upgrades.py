@@ -15,10 +15,8 @@ from deskraft.node.raft.membership import Verdict
 from deskraft.node.raft.program import Program
 from deskraft.node.replica import NotYetError
 from deskraft.statemachine.accounts.sessions.model import OpenSession
-from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
-from tests.node.support.member import BOUND_SECONDS, Trio, until
-
-__all__ = ["real_clock_afterwards"]
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, register
+from tests.node.support.trio import BOUND_SECONDS, Trio, wait_until
 
 OLD = Program("deskraft before", PROGRAM.first, PROGRAM.rules[:1])
 NEW = Program("deskraft next", OLD.first, (*OLD.rules, "rules of version 2"))
@@ -67,8 +65,10 @@ async def test_rules_version_rises_once_all_members_support_it(
     for number, node_id in enumerate(trio.members):
         assert (await trio.execute(node_id, register(f"user{number}"))).ok
     await trio.equal()
-    await until(lambda: seen_by(trio, "n2") == {"n1": [1, 2], "n2": [1, 2], "n3": [1, 1]}, "all have met")
-    await until(lambda: awaited(trio) == ["n3"], "the old member alone is waited for")
+    await wait_until(
+        lambda: seen_by(trio, "n2") == {"n1": [1, 2], "n2": [1, 2], "n3": [1, 1]}, "all have met"
+    )
+    await wait_until(lambda: awaited(trio) == ["n3"], "the old member alone is waited for")
     since("OpenSession", 2)
     with pytest.raises(NotYetError, match="waiting for n3 to run a newer release"):
         await trio.members["n1"].execute(
@@ -80,10 +80,12 @@ async def test_rules_version_rises_once_all_members_support_it(
             timeout_seconds=5.0,
         )
     await trio.stop("n3")
-    await until(lambda: awaited(trio) == ["n3"], "a dead member holds it up as well")
+    await wait_until(lambda: awaited(trio) == ["n3"], "a dead member holds it up as well")
     assert {member.state.version for member in trio.members.values()} == {1}
     await trio.start("n3", program=NEW)
-    await until(lambda: {member.state.version for member in trio.members.values()} == {2}, "the next version")
+    await wait_until(
+        lambda: {member.state.version for member in trio.members.values()} == {2}, "the next version"
+    )
     assert (await trio.execute("n3", register("later"))).ok
     await trio.equal()
     await trio.stop("n3")
@@ -98,11 +100,11 @@ async def test_new_cluster_reaches_newest_rules_in_one_check_although_a_founder_
 ) -> None:
     monkeypatch.setattr(leader_tasks, "until_next", lambda _: 3_600)
     await trio.start("n1", "n2", "n3")
-    await until(lambda: all(member.cluster_id for member in trio.members.values()), "all have met")
+    await wait_until(lambda: all(member.cluster_id for member in trio.members.values()), "all have met")
     await trio.stop(next(node_id for node_id, member in trio.members.items() if member is not trio.leader()))
     await trio.bootstrapped()
     newest = PROGRAM.versions[-1]
-    await until(
+    await wait_until(
         lambda: all(member.state.version == newest for member in trio.members.values()), "the newest rules"
     )
 

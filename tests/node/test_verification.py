@@ -39,22 +39,22 @@ from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.model.logs import Batch, encoded, logs
-from tests.node.support.verification import (
+from tests.node.support.data_directories import (
     KEY,
     PINNED,
     SEATS,
     SEGMENT_BYTES,
-    Member,
+    DirectoryBuilder,
     contents,
-    flip,
-    opened,
+    flip_bit,
+    open_directory,
 )
 
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     """Return a data directory with two snapshots, and with entries before, between and after them."""
-    member = Member(tmp_path / "n1")
+    member = DirectoryBuilder(tmp_path / "n1")
     member.book(1)
     member.snapshot()
     member.book(2, FREE_CELL + HOUR)
@@ -86,7 +86,7 @@ def test_snapshot_written_while_joining_member_catches_up_verifies(
 ) -> None:
     """The snapshot has the configuration of entry 50, with which the member joined, although its log ends earlier."""
     monkeypatch.setitem(globals(), "BOOTSTRAPPED", ConfigurationAt(50, Configuration("f1", SEATS[:2])))
-    member = Member(tmp_path / "n1")
+    member = DirectoryBuilder(tmp_path / "n1")
     member.snapshot()
     member.close()
     assert examine_directory(member.folder, SEGMENT_BYTES).faults == []
@@ -121,13 +121,13 @@ def test_verification_bypasses_page_cache(folder: Path, monkeypatch: pytest.Monk
 @pytest.mark.parametrize("name", ["journal-0000000001.seg", "identity.json", "snapshot"])
 def test_verification_detects_flipped_bit(folder: Path, name: str) -> None:
     path = next(file for file in sorted(folder.iterdir()) if file.name.startswith(name))
-    flip(path, b"n1" if name == "identity.json" else b"b1")
+    flip_bit(path, b"n1" if name == "identity.json" else b"b1")
     assert path.name in faults_in(folder)
 
 
 def test_snapshot_that_contradicts_log_is_detected(folder: Path, tmp_path: Path) -> None:
     """The snapshot is valid by itself, but comes from a different history."""
-    other = Member(tmp_path / "other")
+    other = DirectoryBuilder(tmp_path / "other")
     other.book(1)
     other.world.do(other.world.booking("b9", "A2"), scope="bob", session="s-bob")
     assert other.world.cancel("b1").ok
@@ -167,7 +167,7 @@ def test_torn_journal_tail_is_reported_but_not_modified(folder: Path) -> None:
 def test_any_valid_log_passes_verification(log: list[Batch], at: int) -> None:
     """Random logs that include refusals, retries and a snapshot never produce a false fault."""
     with TemporaryDirectory() as folder:
-        member = Member(Path(folder) / "n1", populated=False)
+        member = DirectoryBuilder(Path(folder) / "n1", populated=False)
         for number, batch in enumerate(log):
             member.world.state.apply(0, encoded(batch))
             if number == at:
@@ -179,7 +179,7 @@ def test_any_valid_log_passes_verification(log: list[Batch], at: int) -> None:
 
 
 def test_verification_passes_when_account_erasure_has_deleted_stored_command_results(tmp_path: Path) -> None:
-    member = Member(tmp_path / "n1")
+    member = DirectoryBuilder(tmp_path / "n1")
     member.book(1)
     member.snapshot()
     member.book(2, FREE_CELL + HOUR)
@@ -190,7 +190,7 @@ def test_verification_passes_when_account_erasure_has_deleted_stored_command_res
 
 
 def test_verification_passes_when_blocking_user_has_deleted_stored_command_results(tmp_path: Path) -> None:
-    member = Member(tmp_path / "n1")
+    member = DirectoryBuilder(tmp_path / "n1")
     member.book(1)
     member.snapshot()
     member.book(2, FREE_CELL + HOUR)
@@ -202,12 +202,12 @@ def test_verification_passes_when_blocking_user_has_deleted_stored_command_resul
 
 def test_members_are_compared_on_their_common_log_prefix(folder: Path, tmp_path: Path) -> None:
     """A shorter log with the same entries passes. A log with a different entry at the same index and term fails."""
-    behind = Member(tmp_path / "n2")
+    behind = DirectoryBuilder(tmp_path / "n2")
     behind.book(1)
     behind.close()
     one, other = examine_directories([folder, tmp_path / "n2"], SEGMENT_BYTES)
     assert one.proved and other.proved and one.index > other.index
-    strange = Member(tmp_path / "n3")
+    strange = DirectoryBuilder(tmp_path / "n3")
     strange.book(9)  # A different entry at the same index and term, which Raft rules out.
     strange.close()
     assert not all(each.proved for each in examine_directories([folder, tmp_path / "n3"], SEGMENT_BYTES))
@@ -217,7 +217,7 @@ def test_corrupted_row_is_detected_by_comparing_members(tmp_path: Path) -> None:
     """The corrupted row is in the only snapshot and the earlier journal is gone, so the directory passes when checked alone."""
     folders = [tmp_path / "n1", tmp_path / "n2"]
     for folder in folders:
-        member = Member(folder)
+        member = DirectoryBuilder(folder)
         member.book(1)
         if folder is folders[1]:
             users = member.world.state.accounts.users
@@ -383,7 +383,7 @@ def test_restore_creates_member_directories_of_new_cluster(
     placed = set()
     for folder in restored.directories:
         assert examine_directory(folder).faults == []
-        content, identity = opened(folder, folder.name)
+        content, identity = open_directory(folder, folder.name)
         assert content.head is not None and content.head.last_index == restored.index
         assert content.state.bookings.by_id == world.state.bookings.by_id
         assert content.state.accounts.sessions == {} and world.state.accounts.sessions

@@ -58,7 +58,7 @@ async def test_only_the_requirements_run_skips_the_drive_flush_on_macos(program,
 
 
 def test_watchdog_tests_pass_on_macos():
-    run(MACOS, ROOT, sys.executable, "-m", "pytest", "tests/api/test_watchdog.py", "-k", "disk_call")
+    run(MACOS, ROOT, sys.executable, "-m", "pytest", "tests/api/server/test_watchdog.py", "-k", "disk_call")
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """Runs the previous release's own API tests against today's server, to find valid requests whose effect has changed.
 
-`test_surface.py` compares only names and statuses. The old tests run with today's fixtures, which know today's internals.
+`test_surface.py` compares only names and statuses. The old tests bring their own helpers, so today's can change freely. They
+run with today's fixtures, which know today's internals.
 """
 
 from __future__ import annotations
@@ -9,7 +10,6 @@ import shutil
 import subprocess
 import sys
 import tomllib
-from fnmatch import fnmatchcase
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -17,6 +17,11 @@ import pytest
 
 from scripts.tools.cluster.cluster import ROOT
 
+API_TESTS = Path("tests/api")
+TODAYS_FIXTURES = {
+    API_TESTS / f"{module}.py"
+    for module in ("conftest", "examples", "fake_replica", "identity_provider", "lazy_routes")
+}
 DIFFERENCES = tomllib.loads(Path(__file__).with_name("differences.toml").read_text(encoding="utf-8"))
 EXPLAINED = {*DIFFERENCES["corrected"], *DIFFERENCES["added"], *DIFFERENCES["internal"]}
 # Cases of release 0.6.0 that give the running server a private or cloud metadata address. A broken address check would send a
@@ -36,36 +41,43 @@ def git(*args: str) -> str:
 
 
 def previous_release() -> tuple[str, str]:
-    """Return the version and the commit of the newest release that the version in pyproject.toml has moved on from."""
-    _current, *earlier = git("log", "--format=%H", "-G^version = ", "--", "pyproject.toml").split()
-    for commit in earlier:
+    """Return the version and the last commit of the newest release that the version in pyproject.toml has moved on from."""
+    for change in git("log", "--format=%H", "-G^version = ", "--", "pyproject.toml").split():
+        commit = git("rev-parse", f"{change}^").strip()
         version = tomllib.loads(git("show", f"{commit}:pyproject.toml"))["project"]["version"]
         if ".dev" not in version:
             return version, commit
     raise LookupError("the history has no release")
 
 
-def check_out(commit: str, folder: Path) -> list[str]:
-    """Fill `folder` with today's tree and the commit's test modules, and return the paths of its API tests.
+def comes_from_release(path: Path) -> bool:
+    """Return whether the release supplies this file: its API tests, and the helpers that were written for them."""
+    if "support" in path.parts:
+        return True
+    return path.is_relative_to(API_TESTS) and path not in TODAYS_FIXTURES
 
-    The modules of the other folders are needed because API tests up to 0.8.0 import helpers from them.
-    """
-    shutil.copytree(ROOT / "tests", folder / "tests", ignore=shutil.ignore_patterns("__pycache__"))
+
+def check_out(commit: str, folder: Path) -> None:
+    """Fill `folder` with today's tree, in which the commit's API tests and `support` packages replace today's."""
+
+    def left_out(directory: str, names: list[str]) -> list[str]:
+        paths = (Path(directory, name).relative_to(ROOT) for name in names)
+        return [path.name for path in paths if path != API_TESTS and comes_from_release(path)]
+
+    shutil.copytree(ROOT / "tests", folder / "tests", ignore=left_out)
     for entry in ROOT.iterdir():
         if entry.name != "tests" and not entry.name.startswith("."):
             (folder / entry.name).symlink_to(entry)
-    names = git("ls-tree", "-r", "--name-only", commit, "tests/").split()
-    modules = [name for name in names if fnmatchcase(Path(name).name, "test_*.py")]
-    for name in modules:
+    for name in git("ls-tree", "-r", "--name-only", commit, "tests/").splitlines():
+        if not comes_from_release(Path(name)):
+            continue
         text = git("show", f"{commit}:{name}")
-        for old, new in (
-            DIFFERENCES["moved"].get(name.removeprefix("tests/api/").removesuffix(".py"), {}).items()
-        ):
+        module = name.removeprefix("tests/api/").removesuffix(".py")
+        for old, new in DIFFERENCES["moved"].get(module, {}).items():
             assert old in text, f"{name} does not contain {old}"
             text = text.replace(old, new)
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text, encoding="utf-8")
-    return [name for name in modules if Path(name).parent == Path("tests/api")]
 
 
 def pytest_command(version: str) -> list[str]:
@@ -76,9 +88,9 @@ def pytest_command(version: str) -> list[str]:
 
 def failures_of(version: str, commit: str, folder: Path) -> dict[str, str]:
     """Run the commit's API tests in `folder`. Return the message of each failure by `MODULE::TEST`, or by `MODULE` if it cannot load."""
-    files = check_out(commit, folder)
+    check_out(commit, folder)
     options = ["-n", "auto", "--continue-on-collection-errors", "--junitxml=report.xml"]
-    command = [*pytest_command(version), *options, *files]
+    command = [*pytest_command(version), *options, str(API_TESTS)]
     status = subprocess.run(command, cwd=folder, check=False).returncode
     assert status in (0, 1), "pytest did not run the tests"
     return {
@@ -108,6 +120,16 @@ def test_previous_release_api_tests_pass_or_have_recorded_reason(tmp_path: Path)
     assert not unexplained, "fix these, or give the reason in differences.toml:\n" + "\n".join(unexplained)
     failed_tests = {name.partition("[")[0] for name in failures}
     assert not EXPLAINED - failed_tests, "these tests pass: remove them from differences.toml"
+
+
+@pytest.mark.system
+def test_previous_release_api_tests_find_their_imports_and_fixtures(tmp_path: Path) -> None:
+    """Running them takes minutes, and waits for a release. A change that keeps them from starting shows here at once."""
+    version, commit = previous_release()
+    check_out(commit, tmp_path)
+    command = [*pytest_command(version), "--setup-plan", str(API_TESTS)]
+    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout[-5_000:]
 
 
 def test_no_difference_waives_a_whole_module() -> None:

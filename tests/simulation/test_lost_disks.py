@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from scripts.tools.members.harness import real_clock_afterwards
 from scripts.tools.simulator.world import Settings, World
-
-__all__ = ["real_clock_afterwards"]
 
 
 @pytest.mark.parametrize("members", [3, pytest.param(5, marks=pytest.mark.nightly)])

@@ -30,15 +30,16 @@ from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, Command
 from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.store import idempotency
 from deskraft.statemachine.versions import needed
-from scripts.tools.model.builders import World
-from tests.statemachine.support.access_tokens import DAY_MS, assert_valid, make
+from scripts.tools.model.builders import DAY_MS, World
+from tests.statemachine.support.accounts import make_token
+from tests.statemachine.support.worlds import assert_valid
 
 
 @pytest.fixture
 def world() -> World:
     world = World()
     assert world.do(RaiseVersion(2)).ok
-    assert isinstance(make(world).result, AccessToken)
+    assert isinstance(make_token(world).result, AccessToken)
     assert [event for _, event in world.applied.events] == [TokenMade("ann", "t1", world.now_ms)]
     return world
 
@@ -113,7 +114,7 @@ def test_admin_revokes_tokens_of_user_without_sessions(world: World) -> None:
 
 
 def test_token_expires(world: World) -> None:
-    assert make(world, "t2", days=60).ok
+    assert make_token(world, "t2", days=60).ok
     world.now_ms += 30 * DAY_MS
     assert world.do(world.booking("b1"), scope="ann", session="t1").code == "unauthenticated"
     assert list(world.state.accounts.tokens) == ["t2"]
@@ -135,7 +136,7 @@ def test_token_use_is_recorded_once_per_day(world: World) -> None:
 def test_audit_record_names_the_token_used() -> None:
     world = World()
     assert world.do(RaiseVersion(2)).ok
-    assert make(world, "t1", "root").ok
+    assert make_token(world, "t1", "root").ok
     assert world.do(PutGroup("one", "One", new=True), scope="root", session="t1").ok
     assert world.do(PutGroup("two", "Two", new=True), session="s-root").ok
     assert [(each.actor, each.subject, each.token) for each in world.state.audit] == [
@@ -157,10 +158,10 @@ def test_refused_token_command_does_not_leak_into_next_audit_record(
 
 
 def test_invalid_and_excess_tokens_are_refused(world: World) -> None:
-    assert make(world, "t1").code == "malformed", "there is one of this id"
-    assert make(world, "t2", days=400).code == "malformed"
+    assert make_token(world, "t1").code == "malformed", "there is one of this id"
+    assert make_token(world, "t2", days=400).code == "malformed"
     assert world.do(RevokeToken("t1"), session="s-bob").code == "token-not-found"
     for number in range(2, MAX_TOKENS_PER_USER + 1):
-        assert make(world, f"t{number}").ok
-    assert make(world, "more").code == "too-many-tokens"
-    assert make(world, "his", "bob").ok
+        assert make_token(world, f"t{number}").ok
+    assert make_token(world, "more").code == "too-many-tokens"
+    assert make_token(world, "his", "bob").ok

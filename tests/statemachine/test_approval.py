@@ -40,16 +40,8 @@ from deskraft.statemachine.spaces.spaces.model import (
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, World
 from tests.search_length import examples
-from tests.statemachine.support.approval import (
-    KEPT_MINUTES,
-    MINUTE_MS,
-    a_space,
-    assert_valid,
-    at,
-    decide_request,
-    events,
-    status,
-)
+from tests.statemachine.support.bookings import APPROVAL_MINUTES, decide_request, world_with_approval
+from tests.statemachine.support.worlds import MINUTE_MS, advance_to, assert_valid, booking_status, event_types
 
 
 def decline(world: World, booking_id: str = "b1") -> Outcome:
@@ -65,15 +57,15 @@ def steps(world: World, booking_id: str = "b1") -> list[tuple[str, str]]:
 
 
 def test_request_holds_seat_until_approved() -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.booked().status == "requested"
-    assert events(world) == [BookingRequested]
+    assert event_types(world) == [BookingRequested]
     assert world.book("b2", user="root").code == "seat-taken"
     assert decline(world, "b2").code == "booking-not-found"
     assert_valid(world)
     assert decide_request(world).ok
-    assert events(world) == [BookingApproved]
-    assert status(world) == "confirmed"
+    assert event_types(world) == [BookingApproved]
+    assert booking_status(world) == "confirmed"
     assert steps(world) == [("requested", "ann"), ("confirmed", "bob")]
     record = list(world.state.audit)[-1]
     assert (record.actor, record.what, record.subject, record.detail) == (
@@ -83,7 +75,7 @@ def test_request_holds_seat_until_approved() -> None:
 
 
 def test_declined_request_frees_seat_and_reports_reason() -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.book().ok
     assert world.do(AnswerRequest("b1", approved=False, reason="a workshop"), session="s-bob").ok
     (event,) = (event for _, event in world.applied.events)
@@ -96,16 +88,16 @@ def test_declined_request_frees_seat_and_reports_reason() -> None:
 
 def test_booking_request_can_be_approved_or_declined_only_once() -> None:
     """Repeating the same answer changes nothing, and a different answer is refused."""
-    world = a_space()
+    world = world_with_approval()
     assert world.book().ok
     assert decide_request(world).ok
     assert decide_request(world).ok
-    assert events(world) == []
+    assert event_types(world) == []
     assert decline(world).code == "not-requested"
     assert world.book("b2", "A2").ok
     assert decline(world, "b2").ok
     assert decline(world, "b2").ok
-    assert events(world) == []
+    assert event_types(world) == []
     assert decide_request(world, "b2").code == "not-requested"
     assert world.book("b3", "A3").ok
     assert world.cancel("b3").ok
@@ -114,7 +106,7 @@ def test_booking_request_can_be_approved_or_declined_only_once() -> None:
 
 def test_only_staff_of_space_or_admin_can_approve_or_decline_booking() -> None:
     """The requester, a deputy of the requester and the staff of another space are all refused."""
-    world = a_space()
+    world = world_with_approval()
     assert world.do(SetStaff("bob", ("loft",)), session="s-root").ok
     assert world.book().ok
     assert decide_request(world, by="ann").code == "forbidden"
@@ -126,12 +118,12 @@ def test_only_staff_of_space_or_admin_can_approve_or_decline_booking() -> None:
 
 def test_booking_by_staff_needs_no_approval() -> None:
     """Bookings that staff makes for itself, other users or guests are confirmed at once. A deputy's booking needs approval."""
-    world = a_space()
+    world = world_with_approval()
     assert world.booked("b1", user="bob").status == "confirmed"
     for place, (user, guest) in enumerate((("ann", ""), ("", "Vera")), 2):
         want = world.booking(f"b{place}", f"A{place}")
         assert world.do(BookFor(user, guest, "", want), session="s-bob").ok
-        assert status(world, f"b{place}") == "confirmed"
+        assert booking_status(world, f"b{place}") == "confirmed"
     assert world.do(SetStaff("bob", ()), session="s-root").ok
     assert world.do(SetDeputies(("bob",)), session="s-ann").ok
     assert world.do(BookFor("ann", "", "", world.booking("b4", "A4")), session="s-bob").ok
@@ -140,7 +132,7 @@ def test_booking_by_staff_needs_no_approval() -> None:
 
 
 def test_open_request_counts_against_booking_limits() -> None:
-    world = a_space(live_bookings=1)
+    world = world_with_approval(live_bookings=1)
     assert world.book().ok
     assert world.book("b2", "A2").code == "too-many-live"
     assert decline(world).ok
@@ -148,9 +140,9 @@ def test_open_request_counts_against_booking_limits() -> None:
 
 
 def test_bookings_made_together_in_one_command_also_need_approval() -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.do(BookTogether((world.booking("b1"), world.booking("b2", "A2"))), session="s-ann").ok
-    assert (status(world, "b1"), status(world, "b2")) == ("requested", "requested")
+    assert (booking_status(world, "b1"), booking_status(world, "b2")) == ("requested", "requested")
     assert_valid(world)
 
 
@@ -179,7 +171,7 @@ def test_zone_and_personal_policy_can_require_approval() -> None:
 
 
 def test_zone_rule_with_neither_groups_nor_approval_is_rejected_as_malformed() -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.set_rules(SpaceRules("hq", zones=(ZoneRules("rooms", ()),))).code == "malformed"
 
 
@@ -195,13 +187,13 @@ def test_approval_requires_rules_version_2() -> None:
 @pytest.mark.parametrize("ahead", [HOUR, 2 * HOUR])
 def test_unanswered_request_expires_by_log_time(ahead: int) -> None:
     """A request expires after the approval period, or at the start of the booking if that is earlier."""
-    world = a_space()
+    world = world_with_approval()
     assert world.book(start=NOW_CELL + ahead).ok
     later = world.booking("bw", "A1", NOW_CELL + 3 * HOUR)
-    assert world.state.due_ms == NOW_MS + KEPT_MINUTES * MINUTE_MS
-    at(world, NOW_CELL, KEPT_MINUTES - 1)
-    assert status(world) == "requested"
-    at(world, NOW_CELL, KEPT_MINUTES)
+    assert world.state.due_ms == NOW_MS + APPROVAL_MINUTES * MINUTE_MS
+    advance_to(world, NOW_CELL, APPROVAL_MINUTES - 1)
+    assert booking_status(world) == "requested"
+    advance_to(world, NOW_CELL, APPROVAL_MINUTES)
     assert steps(world) == [("requested", "ann"), ("declined", "")]
     assert world.do(later, session="s-ann").ok
     assert_valid(world)
@@ -209,13 +201,13 @@ def test_unanswered_request_expires_by_log_time(ahead: int) -> None:
 
 def test_declining_booking_request_gives_seat_to_waitlisted_user() -> None:
     """The promoted waiter's booking needs approval too."""
-    world = a_space()
+    world = world_with_approval()
     assert world.do(SetStaff("bob", ()), session="s-root").ok
     assert world.book(user="ann").ok
     assert world.do(JoinWaitlist("w1", world.booking("b2")), session="s-bob").ok
     assert world.do(AnswerRequest("b1", approved=False), session="s-root").ok
-    assert events(world) == [BookingDeclined, BookingRequested, WaiterPromoted]
-    assert (status(world, "b1"), status(world, "b2")) == ("declined", "requested")
+    assert event_types(world) == [BookingDeclined, BookingRequested, WaiterPromoted]
+    assert (booking_status(world, "b1"), booking_status(world, "b2")) == ("declined", "requested")
     assert world.do(AnswerRequest("b2", approved=True), session="s-root").ok
     assert steps(world, "b2") == [("promoted", "bob"), ("confirmed", "root")]
     assert_valid(world)
@@ -223,7 +215,7 @@ def test_declining_booking_request_gives_seat_to_waitlisted_user() -> None:
 
 def test_request_can_be_cancelled_after_cancellation_cutoff() -> None:
     """The cancellation cutoff applies only to confirmed bookings, because the space has not yet committed to a request."""
-    world = a_space(cancel_cutoff_minutes=24 * 60)
+    world = world_with_approval(cancel_cutoff_minutes=24 * 60)
     assert world.book().ok
     assert world.cancel("b1").ok
     assert steps(world) == [("requested", "ann"), ("cancelled", "ann")]
@@ -234,14 +226,14 @@ def test_request_can_be_cancelled_after_cancellation_cutoff() -> None:
 
 
 def test_check_in_is_not_possible_before_approval() -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.do(SetCheckIn("hq", 10), session="s-root").ok
-    at(world, FREE_CELL, -10)
+    advance_to(world, FREE_CELL, -10)
     assert world.book().ok
     assert world.do(CheckIn("b1"), session="s-ann").code == "booking-requested"
     assert world.state.check_ins.expected == {}
     assert world.do(WriteNote("b1", "by the window"), session="s-ann").ok
-    assert status(world) == "requested"
+    assert booking_status(world) == "requested"
     assert decide_request(world).ok
     assert list(world.state.check_ins.expected) == ["b1"]
     assert world.do(CheckIn("b1"), session="s-ann").ok
@@ -250,16 +242,16 @@ def test_check_in_is_not_possible_before_approval() -> None:
 
 def test_walk_in_request_is_checked_in_on_approval() -> None:
     """A request made at the seat can be answered until the booking ends."""
-    world = a_space()
+    world = world_with_approval()
     assert world.do(SetCheckIn("hq", 10), session="s-root").ok
-    at(world, FREE_CELL, 20)
+    advance_to(world, FREE_CELL, 20)
     assert world.do(BookFor("", "", "", world.booking(), here=True), session="s-ann").ok
-    assert events(world) == [BookingRequested]
-    at(world, FREE_CELL, 40)
+    assert event_types(world) == [BookingRequested]
+    advance_to(world, FREE_CELL, 40)
     assert decide_request(world).ok
-    assert events(world) == [BookingApproved, BookingCheckedIn]
-    at(world, FREE_CELL, 50)
-    assert (status(world), is_checked_in(world.state, world.state.bookings.by_id["b1"])) == (
+    assert event_types(world) == [BookingApproved, BookingCheckedIn]
+    advance_to(world, FREE_CELL, 50)
+    assert (booking_status(world), is_checked_in(world.state, world.state.bookings.by_id["b1"])) == (
         "confirmed",
         True,
     )
@@ -267,7 +259,7 @@ def test_walk_in_request_is_checked_in_on_approval() -> None:
 
 
 def test_erasing_account_drops_its_requests() -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.book().ok
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     assert world.state.requests.open == {}
@@ -292,7 +284,7 @@ def move(
 
 def test_move_to_another_time_needs_new_approval() -> None:
     """A move to another seat at the same time stays confirmed, and a move to a space without approval is confirmed at once."""
-    world = a_space()
+    world = world_with_approval()
     assert world.book().ok
     assert move(world, "A2") == "requested"
     assert decide_request(world).ok
@@ -305,21 +297,21 @@ def test_move_to_another_time_needs_new_approval() -> None:
 
 @pytest.mark.parametrize("by_moving", [False, True])
 def test_checked_in_booking_is_not_released_after_approved_extension(by_moving: bool) -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.do(SetCheckIn("hq", 10), session="s-root").ok
     assert world.book().ok and decide_request(world).ok
-    at(world, FREE_CELL, -10)
+    advance_to(world, FREE_CELL, -10)
     assert world.do(CheckIn("b1"), session="s-ann").ok
     longer = MoveBooking(world.state.bookings.by_id["b1"].revision, world.booking(slots=2))
-    assert world.do(longer, session="s-ann").ok and status(world) == "requested"
+    assert world.do(longer, session="s-ann").ok and booking_status(world) == "requested"
     assert move(world, "A2", by="bob") if by_moving else decide_request(world).ok
-    at(world, FREE_CELL, 20)
-    assert status(world) == "confirmed"
+    advance_to(world, FREE_CELL, 20)
+    assert booking_status(world) == "confirmed"
     assert_valid(world)
 
 
 def test_booking_awaiting_approval_is_approved_when_staff_moves_it() -> None:
-    world = a_space()
+    world = world_with_approval()
     assert world.do(SetCheckIn("hq", 10), session="s-root").ok
     assert world.book().ok
     assert move(world, "A2", by="bob") == "confirmed"
@@ -360,7 +352,7 @@ def _command(world: World, number: int, kind: str, booking_id: str, place: Any, 
 @given(st.lists(_acts(), min_size=3, max_size=25))
 def test_random_commands_never_bypass_approval_or_drop_request(acts: list[tuple[str, Any]]) -> None:
     """Only staff can confirm another user's request, and a request holds its seat until it is cancelled, declined or expired."""
-    world = a_space(live_bookings=3)
+    world = world_with_approval(live_bookings=3)
     for number, (kind, (booking_id, place, yes, user)) in enumerate(acts):
         before = dict(world.state.bookings.by_id)
         if kind == "wait":

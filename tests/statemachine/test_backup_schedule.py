@@ -8,7 +8,7 @@ from deskraft.statemachine.cluster.backups.model import BackupSchedule, Schedule
 from deskraft.statemachine.cluster.backups.rules import OFF
 from deskraft.statemachine.state import State, restore
 from scripts.tools.model.builders import World
-from tests.statemachine.support.backup_schedule import world
+from tests.statemachine.support.worlds import world_with_backups
 
 DAILY = ScheduleBackups(1_440, 7, "/var/backups/deskraft")
 
@@ -19,7 +19,7 @@ def test_backup_schedule_requires_rules_version_2() -> None:
 
 
 def test_admin_sets_schedule_and_it_survives_restore() -> None:
-    made = world()
+    made = world_with_backups()
     assert made.do(DAILY, session="s-ann").code == "forbidden" and made.state.backup_schedule == []
     for _ in range(2):  # Setting the same schedule again succeeds too.
         assert made.do(DAILY, session="s-root").ok
@@ -46,4 +46,4 @@ def test_admin_sets_schedule_and_it_survives_restore() -> None:
     ],
 )
 def test_invalid_backup_schedule_is_malformed(wrong: ScheduleBackups) -> None:
-    assert world().do(wrong, session="s-root").code == "malformed"
+    assert world_with_backups().do(wrong, session="s-root").code == "malformed"

@@ -27,7 +27,7 @@ from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.bursts import events_after
+from tests.statemachine.support.worlds import batched_events
 
 
 def a_world(**rules: Any) -> World:
@@ -63,12 +63,12 @@ def test_burst_of_bookings_gives_one_notification() -> None:
     again = World(restore(world.state.freeze().chunks()), populated=False)
     again.now_ms = world.now_ms
     for each in (world, again):
-        assert events_after(each, BURST_MS - 1) == []
-        (event,) = events_after(each, 1)
+        assert batched_events(each, BURST_MS - 1) == []
+        (event,) = batched_events(each, 1)
         assert isinstance(event, ColleagueBooked)
         assert (event.user_id, event.booking.id, event.others) == ("bob", "b1", 2)
         assert mailed_to(each) == ["bob@example.org"]
-        assert events_after(each) == []
+        assert batched_events(each) == []
     assert again.state.checksum() == world.state.checksum()
 
 
@@ -76,13 +76,13 @@ def test_moved_booking_notifies_follower_and_cancelled_one_does_not() -> None:
     world = a_world()
     assert world.book("b1").ok
     assert world.cancel("b1").ok
-    assert events_after(world) == []
+    assert batched_events(world) == []
     booking = world.booked("b2", "A2", FREE_CELL + HOUR)
-    assert len(events_after(world)) == 1
+    assert len(batched_events(world)) == 1
     assert mailed_to(world) == [], "Bob has given no address: he sees it on the page"
     move = MoveBooking(booking.revision, world.booking("b2", "A3", FREE_CELL + 2 * HOUR))
     assert world.do(move, session="s-ann").ok
-    (event,) = events_after(world)
+    (event,) = batched_events(world)
     assert isinstance(event, ColleagueBooked)
     assert event.booking.seat_id == "A3"
 
@@ -104,14 +104,14 @@ def test_follower_is_not_notified_of_colleague_no_longer_visible(command: Comman
     world = a_world()
     assert world.book("b1").ok
     assert world.do(command, session=session).ok
-    assert events_after(world) == []
+    assert batched_events(world) == []
 
 
 def test_hiding_bookings_from_follower_cancels_unsent_mail() -> None:
     world = a_world()
     wants(world, "bob", "colleagues")
     assert world.book("b1").ok
-    (event,) = events_after(world)
+    (event,) = batched_events(world)
     place = (world.state.index, 0)
     assert addressee(world.state, place, event) is not None
     assert world.do(ShowTo(""), session="s-ann").ok
@@ -121,7 +121,7 @@ def test_hiding_bookings_from_follower_cancels_unsent_mail() -> None:
 def test_booking_in_anonymous_space_notifies_no_follower() -> None:
     world = a_world(anonymous=True)
     assert world.book("b1").ok
-    assert events_after(world) == []
+    assert batched_events(world) == []
 
 
 def test_only_visible_other_users_can_be_followed() -> None:
@@ -149,21 +149,21 @@ def test_staff_gets_one_notification_for_pending_requests() -> None:
     for number, seat in enumerate(("A1", "A2", "A3")):
         assert world.book(f"b{number}", seat).ok
     assert world.do(AnswerRequest("b0", approved=False), session="s-root").ok
-    (event,) = events_after(world)
+    (event,) = batched_events(world)
     assert event == RequestsWaiting("hq", "bob", 2, world.now_ms)
     assert mailed_to(world) == ["bob@example.org"]
-    assert events_after(world) == []
+    assert batched_events(world) == []
     assert world.book("b4", "A4").ok
     assert world.do(SetStaff("bob", ()), session="s-root").ok
-    assert events_after(world) == [], "he tends no front desk any more"
+    assert batched_events(world) == [], "he tends no front desk any more"
 
 
 def test_staff_is_not_notified_of_already_approved_request() -> None:
     world = a_world(policy=Policy(approval_minutes=60))
     wants(world, "root", "requests")
     assert world.book("b1").ok
-    assert events_after(world, 60_000) == []
+    assert batched_events(world, 60_000) == []
     assert world.do(AnswerRequest("b1", approved=True), session="s-root").ok
-    assert events_after(world, BURST_MS - 60_000) == []
-    (event,) = events_after(world, 60_000)
+    assert batched_events(world, BURST_MS - 60_000) == []
+    (event,) = batched_events(world, 60_000)
     assert isinstance(event, ColleagueBooked), "what was approved is a booking from then on"

@@ -37,13 +37,15 @@ from deskraft.statemachine.spaces.spaces.model import (
 from deskraft.statemachine.store.timers import BOOKING_DUE, REQUEST_DUE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
-from tests.statemachine.support.budget import KEEP, Office, drain
+from tests.statemachine.support.offices import LargeOffice
+from tests.statemachine.support.spaces import NO_CONSENT
+from tests.statemachine.support.worlds import drain
 
 ALWAYS = ((0, MAX_CELL),)
 OWNERS = {"A0": "ann", "A1": "bob", "A2": "root"}
 
 
-class Scene(Office):
+class Scene(LargeOffice):
     """An office in which each owner has booked their seat for three days. Booking `A1-2` is for seat A1 on day 2."""
 
     def __init__(self, version=VERSION, seats=3, days=(1, 2, 3)):
@@ -100,7 +102,7 @@ class Scene(Office):
         length = end_cell - start_cell
         return BookSeat(name, "hq", seat, start_cell, length, self.grid((start_cell, length), slot_cells=1))
 
-    def revision_command(self, consent=KEEP, closing=()):
+    def revision_command(self, consent=NO_CONSENT, closing=()):
         space = self.state.spaces.by_id["hq"]
         return ReviseSpace(
             "hq", space.revision, "HQ", space.timezone, 60, SpaceRules("hq"), closing, MAX_CELL, consent
@@ -380,7 +382,7 @@ def test_oldest_closure_cancels_booking_in_any_processing_order(then, keeping):
 def test_reducing_room_capacity_affects_only_meetings_that_no_longer_fit(capacity, closes):
     scene = Scene(seats=4, days=(1,))
     room = SeatDetails("hq", "A3", "A3", kind="room", capacity=3)
-    scene.ok(PutSeat(scene.state.spaces.by_id["hq"].revision, False, room, KEEP), "root")
+    scene.ok(PutSeat(scene.state.spaces.by_id["hq"].revision, False, room, NO_CONSENT), "root")
     invitations = Invitations((Invitee("bob"), Invitee("root")))
     scene.ok(
         BookSeries("series", "daily", True, (scene.want("meeting", "A3", 1),), invitations=invitations), "ann"
@@ -430,7 +432,7 @@ def test_paid_booking_kept_despite_closure_records_time_of_closure():
 @pytest.mark.parametrize("reviewed", [False, True])
 def test_closure_runs_in_background_only_if_admin_previewed_affected_bookings(reviewed):
     scene = Scene(days=(1,) if reviewed else ())
-    consent = replace(KEEP, then="cancel", review=Review(3, "", scene.now_ms) if reviewed else None)
+    consent = replace(NO_CONSENT, then="cancel", review=Review(3, "", scene.now_ms) if reviewed else None)
     scene.ok(scene.revision_command(consent, ALWAYS), "root")
     assert (len(scene.state.pending_changes.by_revision), scene.cancelled()) == (reviewed, set())
     drain(scene)

@@ -26,8 +26,8 @@ from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.charging import Market
-from tests.statemachine.support.decision import Office
+from tests.statemachine.support.offices import StaffedOffice
+from tests.statemachine.support.passes import Market
 
 STEPS, UPGRADE_AT = 300, 40
 
@@ -84,7 +84,7 @@ def test_random_commands_never_charge_more_passes_than_user_has(kind, seed, monk
 
 
 def test_pass_shortfall_on_cancel_does_not_crash_node(monkeypatch):
-    office = Office(passes_required=True)
+    office = StaffedOffice(passes_required=True)
     assert office.do(RaiseVersion(4)).ok
     grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
     assert office.do(AdjustPasses((grant,)), session="s-root").ok
@@ -96,7 +96,7 @@ def test_pass_shortfall_on_cancel_does_not_crash_node(monkeypatch):
 
 
 def test_pass_shortfall_on_new_booking_does_not_crash_node(monkeypatch):
-    office = Office(passes_required=True)
+    office = StaffedOffice(passes_required=True)
     assert office.do(RaiseVersion(4)).ok
     grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
     assert office.do(AdjustPasses((grant,)), session="s-root").ok

@@ -13,7 +13,7 @@ from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPro
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
 from tests.search_length import examples
-from tests.statemachine.support.checkin import check_in, grace, rested
+from tests.statemachine.support.bookings import assert_check_ins_restorable, check_in, set_grace
 
 BEGINS_MS = FREE_CELL * 300_000
 MINUTE_MS = 60_000
@@ -23,20 +23,20 @@ def test_check_in_is_off_until_admin_enables_it() -> None:
     world = World()
     world.booked("b1")
     assert world.state.due_ms is None
-    assert grace(world, user="ann").code == "forbidden"
+    assert set_grace(world, user="ann").code == "forbidden"
     assert world.do(SetCheckIn("none", 5), session="s-root").code == "unknown-space"
-    assert grace(world, MAX_GRACE_MINUTES + 1).code == "malformed"
-    assert grace(world).ok
+    assert set_grace(world, MAX_GRACE_MINUTES + 1).code == "malformed"
+    assert set_grace(world).ok
     assert list(world.state.audit)[-1].what == "check-in-set"
     assert world.state.due_ms is None, "bookings keep the rules they were made under"
 
 
 def test_no_show_booking_is_released_once() -> None:
     world = World()
-    grace(world)
+    set_grace(world)
     world.booked("b1", slots=2)
     assert world.state.due_ms == BEGINS_MS + 10 * MINUTE_MS
-    rested(world)
+    assert_check_ins_restorable(world)
     world.now_ms = BEGINS_MS + 10 * MINUTE_MS - 1
     world.batch()
     assert world.state.bookings.by_id["b1"].status == "confirmed"
@@ -54,12 +54,12 @@ def test_no_show_booking_is_released_once() -> None:
     assert world.book("b2", start=FREE_CELL + HOUR, user="bob").ok, "the rest of it is free"
     assert check_in(world).code == "booking-cancelled"
     assert world.cancel("b1").code == "booking-cancelled"
-    rested(world)
+    assert_check_ins_restorable(world)
 
 
 def test_seat_of_no_show_goes_to_waitlisted_user_in_same_log_entry() -> None:
     world = World()
-    grace(world)
+    set_grace(world)
     world.booked("b1", slots=3)
     want = BookSeat("bw", "hq", "A1", FREE_CELL + HOUR, 1, world.grid())
     world.do(JoinWaitlist("w1", want), session="s-bob")
@@ -69,12 +69,12 @@ def test_seat_of_no_show_goes_to_waitlisted_user_in_same_log_entry() -> None:
     assert kinds == [BookingReleased, SeatBooked, WaiterPromoted]
     assert world.state.bookings.by_id["bw"].user_id == "bob"
     assert "bw" in world.state.check_ins.expected, "who was promoted has to come, too"
-    rested(world)
+    assert_check_ins_restorable(world)
 
 
 def test_checked_in_booking_is_not_released() -> None:
     world = World()
-    grace(world)
+    set_grace(world)
     world.booked("b1")
     assert check_in(world).code == "too-early-to-check-in"
     world.now_ms = BEGINS_MS - 15 * MINUTE_MS
@@ -90,14 +90,14 @@ def test_checked_in_booking_is_not_released() -> None:
         "confirmed",
         "checked-in",
     ]
-    rested(world)
+    assert_check_ins_restorable(world)
     world.now_ms = BEGINS_MS + HOUR_MS
     assert check_in(world).code == "booking-completed"
 
 
 def test_admin_can_check_in_other_user() -> None:
     world = World()
-    grace(world)
+    set_grace(world)
     world.booked("b1")
     world.now_ms = BEGINS_MS
     assert check_in(world, user="root").ok
@@ -105,7 +105,7 @@ def test_admin_can_check_in_other_user() -> None:
 
 def test_cancelled_and_moved_bookings_are_not_released() -> None:
     world = World()
-    grace(world)
+    set_grace(world)
     world.booked("b1")
     world.booked("b2", "A2")
     world.cancel("b1")
@@ -113,14 +113,14 @@ def test_cancelled_and_moved_bookings_are_not_released() -> None:
     want = world.booking("b2", "A2", FREE_CELL + 3 * HOUR)
     assert world.do(MoveBooking(booking.revision, want), session="s-ann").ok
     assert world.state.due_ms == BEGINS_MS + 3 * HOUR_MS + 10 * MINUTE_MS
-    rested(world)
+    assert_check_ins_restorable(world)
 
 
 def test_disabling_check_in_stops_pending_releases() -> None:
     world = World()
-    grace(world)
+    set_grace(world)
     world.booked("b1")
-    grace(world, 0)
+    set_grace(world, 0)
     world.now_ms = BEGINS_MS + 20 * MINUTE_MS
     world.batch()
     assert world.state.bookings.by_id["b1"].status == "confirmed"
@@ -129,7 +129,7 @@ def test_disabling_check_in_stops_pending_releases() -> None:
 
 def test_no_check_in_required_if_grace_period_covers_booking() -> None:
     world = World()
-    grace(world, 60)
+    set_grace(world, 60)
     world.booked("b1")
     assert not world.state.check_ins.expected
 
@@ -176,7 +176,7 @@ def test_exactly_the_no_show_bookings_are_released(
             came = target.id if check_in(world, target.id, user="root").ok else ""
         elif kind == "grace":
             minutes = (0, 10, 30, 90)[choice % 4]
-            grace(world, minutes)
+            set_grace(world, minutes)
         elif kind == "time":
             world.now_ms += choice * 10 * MINUTE_MS
             world.batch()
@@ -204,12 +204,12 @@ def test_exactly_the_no_show_bookings_are_released(
             ended = world.state.bookings.by_id[booking_id].end_cell * 300_000 <= world.state.now_ms
             # A booking that has already ended is completed, not released.
             assert ended or not minutes, f"{booking_id} should have been released"
-        rested(world)
+        assert_check_ins_restorable(world)
 
 
 def test_move_to_another_seat_at_same_time_keeps_check_in() -> None:
     world = World()
-    grace(world)
+    set_grace(world)
     booking = world.booked("b1")
     world.now_ms = BEGINS_MS - 5 * MINUTE_MS
     assert check_in(world).ok
@@ -220,4 +220,4 @@ def test_move_to_another_seat_at_same_time_keeps_check_in() -> None:
     world.now_ms = BEGINS_MS + 11 * MINUTE_MS
     world.batch()
     assert world.state.bookings.by_id["b1"].status == "confirmed"
-    rested(world)
+    assert_check_ins_restorable(world)

@@ -32,8 +32,8 @@ from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.choices import book_for
-from tests.statemachine.support.groups import place
+from tests.statemachine.support.bookings import book_for
+from tests.statemachine.support.spaces import put_in_zone
 
 
 def assert_valid(world: World) -> None:
@@ -163,7 +163,7 @@ def test_deputy_booking_uses_limits_and_zones_of_represented_user() -> None:
     world = World()
     assert let(world).ok
     assert world.do(PutGroup("founders", "Founders", new=True), session="s-root").ok
-    assert place(world, "A1", "attic").ok
+    assert put_in_zone(world, "A1", "attic").ok
     rules = SpaceRules("hq", policy=Policy(live_bookings=1), zones=(ZoneRules("attic", ("founders",)),))
     assert world.set_rules(rules).ok
     assert world.do(ChangeGroup("founders", ("bob",), ()), session="s-root").ok

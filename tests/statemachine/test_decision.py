@@ -25,17 +25,18 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from scripts.tools.model.builders import HOUR, OPEN_CELL
-from tests.statemachine.support.approval import assert_valid, at, decide_request, events, status
-from tests.statemachine.support.decision import TEN, Office
+from tests.statemachine.support.bookings import decide_request
+from tests.statemachine.support.offices import TEN, StaffedOffice
+from tests.statemachine.support.worlds import advance_to, assert_valid, booking_status, event_types
 
 # --- Used time --------------------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(("minutes", "left"), [(-1, 240), (1, 240), (2, 235), (235, 5)])
 def test_used_part_of_cancelled_booking_counts_against_quota(minutes: int, left: int) -> None:
-    office = Office(weekly_minutes=240)
+    office = StaffedOffice(weekly_minutes=240)
     office.booked(slots=4)
-    at(office, TEN, minutes)
+    advance_to(office, TEN, minutes)
     assert office.cancel("b1").ok
     assert_valid(office)
     outcome = office.book("b2", start=TEN + 5 * HOUR, slots=4)
@@ -43,7 +44,7 @@ def test_used_part_of_cancelled_booking_counts_against_quota(minutes: int, left:
 
 
 def test_moved_booking_counts_against_quota_only_at_new_time() -> None:
-    office = Office(daily_minutes=120)
+    office = StaffedOffice(daily_minutes=120)
     office.booked("b1")
     office.booked("b2", start=TEN + CELLS_PER_DAY)
     office.booked("b3", start=TEN + 5 * HOUR)
@@ -54,11 +55,11 @@ def test_moved_booking_counts_against_quota_only_at_new_time() -> None:
 
 
 def test_used_time_counts_against_quota_after_archiving() -> None:
-    office = Office(monthly_minutes=240)
+    office = StaffedOffice(monthly_minutes=240)
     office.booked(slots=4)
-    at(office, TEN + 3 * HOUR)
+    advance_to(office, TEN + 3 * HOUR)
     assert office.cancel("b1").ok
-    at(office, TEN + 8 * CELLS_PER_DAY)
+    advance_to(office, TEN + 8 * CELLS_PER_DAY)
     assert "b1" not in office.state.bookings.by_id
     assert office.book("b2", start=TEN + 8 * CELLS_PER_DAY + HOUR, slots=2).result.left == 60
     assert_valid(office)
@@ -71,34 +72,34 @@ def test_used_time_counts_against_quota_after_archiving() -> None:
 def test_booking_cancelled_after_most_of_its_time_counts_against_booking_limit(
     limits: dict[str, int], code: str, minutes: int
 ) -> None:
-    office = Office(**limits)
+    office = StaffedOffice(**limits)
     office.booked()
-    at(office, TEN, minutes)
+    advance_to(office, TEN, minutes)
     assert office.cancel("b1").ok
     assert office.book("b2", start=TEN + HOUR).code == ("ok" if minutes == 10 else code)
 
 
 def test_gap_applies_before_a_later_booking_too() -> None:
-    office = Office(gap_minutes=90)
+    office = StaffedOffice(gap_minutes=90)
     assert office.book("b1", start=TEN + 3 * HOUR).ok
     assert office.book("b2", start=TEN + HOUR).code == "too-close"
     assert office.book("b3", start=TEN).ok
 
 
 def test_leaving_early_ignores_the_cutoff_and_frees_the_rest_of_the_quota() -> None:
-    office = Office(weekly_minutes=240, cancel_cutoff_minutes=60)
+    office = StaffedOffice(weekly_minutes=240, cancel_cutoff_minutes=60)
     office.booked(slots=4)
     office.wait("w", office.booking("got", "A2", TEN + 5 * HOUR, 2))
-    at(office, TEN, 70)
+    advance_to(office, TEN, 70)
     assert office.cancel("b1").code == "too-late-to-cancel"
     assert office.do(EndBooking("b1"), session="s-ann").result.end_cell == TEN + 2 * HOUR
-    assert status(office, "got") == "confirmed"
+    assert booking_status(office, "got") == "confirmed"
     assert office.book("b3", start=TEN + 8 * HOUR).code == "too-much-that-week"
     assert_valid(office)
 
 
 def test_booking_outside_new_opening_hours_counts_against_daily_quota() -> None:
-    office = Office(daily_minutes=120)
+    office = StaffedOffice(daily_minutes=120)
     office.booked(slots=2)
     assert (
         office.book("b2", start=TEN + 4 * HOUR, grid=office.grid((TEN + 4 * HOUR, 4))).code
@@ -113,17 +114,17 @@ def test_booking_outside_new_opening_hours_counts_against_daily_quota() -> None:
 @pytest.mark.parametrize("approval", [0, 600])
 @pytest.mark.parametrize("comes", [False, True])
 def test_extending_booking_does_not_avoid_check_in_deadline(minutes: int, approval: int, comes: bool) -> None:
-    office = Office(grace=60)
+    office = StaffedOffice(grace=60)
     office.booked()
     office.limit(approval_minutes=approval)
-    at(office, TEN, minutes)
+    advance_to(office, TEN, minutes)
     assert office.move(TEN, 8).ok
-    at(office, TEN, max(minutes, -10))
+    advance_to(office, TEN, max(minutes, -10))
     assert not comes or office.do(CheckIn("b1"), session="s-ann").ok
     assert_valid(office)
     assert decide_request(office).ok
-    at(office, TEN + HOUR)
-    assert status(office) == ("confirmed" if comes else "released")
+    advance_to(office, TEN + HOUR)
+    assert booking_status(office) == ("confirmed" if comes else "released")
 
 
 @pytest.mark.parametrize(
@@ -133,7 +134,7 @@ def test_extending_booking_does_not_avoid_check_in_deadline(minutes: int, approv
 def test_minimum_notice_and_advance_booking_limit_apply_only_to_added_time(
     limits: dict[str, int], day: int, code: str
 ) -> None:
-    office, ten = Office(), TEN + day * CELLS_PER_DAY
+    office, ten = StaffedOffice(), TEN + day * CELLS_PER_DAY
     office.booked(start=ten, slots=6)
     office.limit(**limits)
     assert office.move(ten, 7).code == code
@@ -144,7 +145,7 @@ def test_minimum_notice_and_advance_booking_limit_apply_only_to_added_time(
 
 @pytest.mark.parametrize(("offset_ms", "code"), [(-1, "ok"), (0, "booking-begun")])
 def test_a_booking_can_be_postponed_until_the_instant_it_starts(offset_ms: int, code: str) -> None:
-    office = Office()
+    office = StaffedOffice()
     office.booked()
     office.now_ms = TEN * CELL_MS + offset_ms
     assert office.move(TEN + 2 * HOUR, 1).code == code
@@ -152,7 +153,7 @@ def test_a_booking_can_be_postponed_until_the_instant_it_starts(offset_ms: int, 
 
 @pytest.mark.parametrize("details", [{"retired": True}, {"outages": (Outage(TEN, TEN + 9 * HOUR, ""),)}, {}])
 def test_booking_on_unavailable_seat_or_time_can_be_shortened(details: dict[str, Any]) -> None:
-    office = Office()
+    office = StaffedOffice()
     office.booked(slots=6)
     office.put_seat("A1", **details)
     closed = office.grid((OPEN_CELL + CELLS_PER_DAY, 14))
@@ -163,7 +164,7 @@ def test_booking_on_unavailable_seat_or_time_can_be_shortened(details: dict[str,
 
 
 def test_suggestions_for_taken_series_date_respect_quota_used_by_other_dates() -> None:
-    office = Office(weekly_minutes=60)
+    office = StaffedOffice(weekly_minutes=60)
     office.booked("taken", user="bob")
     items = office.booking("s1"), office.booking("s2", start=TEN + CELLS_PER_DAY)
     first, second = office.do(BookSeries("s", "FREQ=DAILY", False, items), session="s-ann").result.items
@@ -175,8 +176,8 @@ def test_suggestions_for_taken_series_date_respect_quota_used_by_other_dates() -
 CHANGES = [(TEN, 4, "A1"), (TEN + HOUR, 2, "A1"), (TEN + 5 * HOUR, 2, "A2")]
 
 
-def an_approved_booking(**limits: int) -> Office:
-    office = Office(approval_minutes=600, **limits)
+def an_approved_booking(**limits: int) -> StaffedOffice:
+    office = StaffedOffice(approval_minutes=600, **limits)
     office.booked(slots=2)
     assert decide_request(office).ok
     return office
@@ -188,16 +189,16 @@ def test_declined_move_restores_original_booking(change: tuple[int, int, str], l
     office = an_approved_booking()
     before = office.get()
     office.wait("w", office.booking("got"), "root")
-    at(office, TEN, -10)
+    advance_to(office, TEN, -10)
     assert office.do(CheckIn("b1"), session="s-ann").ok
     assert office.move(*change).result.status == "requested"
     assert_valid(office)
     if lapses:
-        at(office, TEN)
+        advance_to(office, TEN)
     else:
         assert decide_request(office, approved=False).ok
         assert decide_request(office, approved=False).ok
-    assert (status(office), place_of(office.get())) == ("confirmed", place_of(before))
+    assert (booking_status(office), place_of(office.get())) == ("confirmed", place_of(before))
     assert is_checked_in(office.state, office.get())
     assert "got" not in office.state.bookings.by_id
     assert_valid(office)
@@ -215,7 +216,7 @@ def test_original_slot_is_freed_when_move_is_approved_or_cancelled(
         assert office.do(EraseAccount("hash-ann"), session="s-ann").ok
     else:
         assert (decide_request(office) if how == "approve" else office.cancel("b1")).ok
-    assert status(office, "got") == "confirmed"
+    assert booking_status(office, "got") == "confirmed"
     assert_valid(office)
 
 
@@ -224,7 +225,7 @@ def test_quota_and_cutoff_apply_to_original_slot_while_move_is_pending() -> None
     assert office.move(TEN + CELLS_PER_DAY, 2).ok
     assert office.book("b2", "A2").code == "seated-elsewhere"
     assert office.book("b2", start=TEN + 4 * HOUR, slots=2).code == "too-much-that-day"
-    at(office, TEN, -30)
+    advance_to(office, TEN, -30)
     assert office.cancel("b1").code == "too-late-to-cancel"
     assert office.move(TEN, 2).result.status == "confirmed"
     assert office.move(TEN, 3).result.status == "requested"
@@ -251,7 +252,7 @@ def test_declined_move_notifies_if_original_slot_was_closed(lost: str) -> None:
         assert office.do(closing, session="s-root").ok
     assert_valid(office)
     assert decide_request(office, approved=False).ok
-    assert (BookingAffected in events(office)) == (lost != "other time")
+    assert (BookingAffected in event_types(office)) == (lost != "other time")
 
 
 def test_erasure_removes_reason_for_declining_move() -> None:
@@ -264,19 +265,19 @@ def test_erasure_removes_reason_for_declining_move() -> None:
 
 
 def test_ending_unapproved_booking_early_does_not_approve_it() -> None:
-    office = Office(approval_minutes=600)
-    at(office, TEN, 5)
+    office = StaffedOffice(approval_minutes=600)
+    advance_to(office, TEN, 5)
     assert office.do(BookFor("", "", "", office.booking(slots=4), here=True), session="s-ann").ok
     assert office.do(EndBooking("b1"), session="s-bob").result.status == "requested"
-    at(office, TEN + HOUR)
-    assert status(office) == "declined"
+    advance_to(office, TEN + HOUR)
+    assert booking_status(office) == "declined"
 
 
 # --- Waitlist and approval --------------------------------------------------------------------------------------------
 
 
 def test_waitlisted_users_keep_their_position_when_staff_declines_their_booking() -> None:
-    office = Office(seats=("A1", "A2"))
+    office = StaffedOffice(seats=("A1", "A2"))
     assert office.do(SetStaff("bob", ()), session="s-root").ok
     office.put_seat("A1", zone="lab")
     rules = SpaceRules("hq", zones=(ZoneRules("lab", (), approval_minutes=60),))
@@ -298,7 +299,7 @@ def test_waitlisted_users_keep_their_position_when_staff_declines_their_booking(
 
 
 def test_waitlist_entry_stops_requesting_seats_after_staff_declines_too_often() -> None:
-    office = Office(approval_minutes=60)
+    office = StaffedOffice(approval_minutes=60)
     office.wait("w", office.booking("got", ""))
     for _ in range(MAX_DECLINED_SEATS):
         (booking_id,) = office.state.requests.open

@@ -62,7 +62,9 @@ from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
 from scripts.tools.model.logs import encoded, logs
 from scripts.tools.model.passes import violations
 from scripts.tools.small_limits import TINY_BUDGET, limited
-from tests.statemachine.support.budget import KEEP, Office, drain
+from tests.statemachine.support.offices import LargeOffice
+from tests.statemachine.support.spaces import NO_CONSENT
+from tests.statemachine.support.worlds import drain
 
 SEATS, DAYS, PEOPLE = ("A0", "A1", "A2", "A3"), 6, ("ann", "bob", "cat")
 ROOM, ON_REQUEST = "A3", "A2"
@@ -79,7 +81,7 @@ def seeds(count):
     ]
 
 
-class HistoryBuilder(Office):
+class HistoryBuilder(LargeOffice):
     """Generates a seed's bookings, space changes and commands. The random choices are the same whether work is deferred or not."""
 
     def __init__(self, seed, *, defers):
@@ -87,8 +89,10 @@ class HistoryBuilder(Office):
         self.notices, self.seen, self.accepted = Counter(), Counter(), []
         super().__init__(len(SEATS))
         self.person("cat")
-        self.ok(PutSeat(self.revision, False, ROOM_DETAILS, KEEP), "root")
-        self.ok(PutSeat(self.revision, False, SeatDetails("hq", ON_REQUEST, "Asked", "asked"), KEEP), "root")
+        self.ok(PutSeat(self.revision, False, ROOM_DETAILS, NO_CONSENT), "root")
+        self.ok(
+            PutSeat(self.revision, False, SeatDetails("hq", ON_REQUEST, "Asked", "asked"), NO_CONSENT), "root"
+        )
         assert self.set_rules(RULES_OF_HQ).ok
         self.ok(SetCheckIn("hq", 15), "root")
         for seat in SEATS:
@@ -134,7 +138,7 @@ class HistoryBuilder(Office):
         rng = self.rng
         first = OPEN_CELL + rng.randrange(2) * CELLS_PER_DAY + rng.choice((0, 7)) * HOUR
         last = first + rng.randint(2, DAYS) * CELLS_PER_DAY
-        consent = replace(KEEP, then=rng.choice(("cancel", "cancel", "keep")))
+        consent = replace(NO_CONSENT, then=rng.choice(("cancel", "cancel", "keep")))
         closure = ReviseSpace(
             "hq", self.revision, "HQ", "Europe/Moscow", 60, RULES_OF_HQ, ((first, last),), MAX_CELL, consent
         )
@@ -228,7 +232,7 @@ def before_the_deadlines():
 @pytest.mark.parametrize("wait_ms", [1_000, 901_000], ids=["lapse", "release"])
 def test_pending_cancellation_is_applied_before_booking_timer(wait_ms):
     history = before_the_deadlines()
-    consent = replace(KEEP, then="cancel", review=Review(0, "", history.now_ms))
+    consent = replace(NO_CONSENT, then="cancel", review=Review(0, "", history.now_ms))
     closure = ReviseSpace(
         "hq",
         history.revision,
@@ -260,11 +264,11 @@ def test_command_gets_busy_error_until_overdue_booking_deadline_is_processed(com
 
 def closed_office(version=VERSION):
     """Return an office with a pending closure that has not yet cancelled the last booking, `A1-5`. Call under `TINY_BUDGET`."""
-    office = Office(2, version)
+    office = LargeOffice(2, version)
     for seat in ("A0", "A1"):
         for day in range(1, 6):
             office.ok(office.want(f"{seat}-{day}", seat, day, 5, 4), "ann")
-    consent = replace(KEEP, then="cancel", review=Review(10, "", office.now_ms))
+    consent = replace(NO_CONSENT, then="cancel", review=Review(10, "", office.now_ms))
     space = office.state.spaces.by_id["hq"]
     office.ok(
         ReviseSpace(
@@ -330,9 +334,11 @@ def test_every_command_that_takes_a_seat_serves_waitlist_first():
 
 @pytest.mark.parametrize("way", ["reclaim", "assign", "meeting"])
 def test_freed_seat_cannot_be_taken_while_waitlist_processing_is_deferred(way, monkeypatch):
-    office, date = Office(2), TODAY + EPOCH_DAY + 1
+    office, date = LargeOffice(2), TODAY + EPOCH_DAY + 1
     office.ok(
-        PutSeat(office.state.spaces.by_id["hq"].revision, False, replace(ROOM_DETAILS, seat_id="A1"), KEEP),
+        PutSeat(
+            office.state.spaces.by_id["hq"].revision, False, replace(ROOM_DETAILS, seat_id="A1"), NO_CONSENT
+        ),
         "root",
     )
     revision = office.state.spaces.by_id["hq"].revision
@@ -340,7 +346,7 @@ def test_freed_seat_cannot_be_taken_while_waitlist_processing_is_deferred(way, m
     seat = "A1" if way == "meeting" else "A0"
     office.ok(
         *(
-            (AssignSeat(desk, revision, UTC, KEEP), "root")
+            (AssignSeat(desk, revision, UTC, NO_CONSENT), "root")
             if way == "reclaim"
             else (office.want("old", seat, 1), "ann")
         )
@@ -348,7 +354,7 @@ def test_freed_seat_cannot_be_taken_while_waitlist_processing_is_deferred(way, m
     office.ok(JoinWaitlist("w", office.want("got", seat, 1)), "bob")
     take = {
         "reclaim": ReclaimDays("hq", "desk", date, date),
-        "assign": AssignSeat(desk, revision, UTC, KEEP),
+        "assign": AssignSeat(desk, revision, UTC, NO_CONSENT),
         "meeting": BookRoom(BookFor("ann", "", "", office.want("new", seat, 1)), Invitations(())),
     }[way]
     with (
@@ -366,7 +372,7 @@ def test_freed_seat_cannot_be_taken_while_waitlist_processing_is_deferred(way, m
 @pytest.mark.parametrize("seed", seeds(4))
 def test_passes_expire_on_time_however_late_their_timers_fire(seed, monkeypatch):
     def run():
-        rng, office, results = Random(seed), Office(3), []
+        rng, office, results = Random(seed), LargeOffice(3), []
         assert office.set_rules(SpaceRules("hq", policy=Policy(passes_required=True))).ok
         for step in range(60):
             user, name = rng.choice(("ann", "bob")), f"b{rng.randrange(step // 2 + 1)}"

@@ -20,7 +20,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World
 from scripts.tools.model.logs import Batch, encoded, logs
 from tests.search_length import examples
-from tests.statemachine.support.snapshot import bodies, framed, rows_of
+from tests.statemachine.support.snapshots import frame_bodies, framed, rows_frame
 
 
 @pytest.fixture
@@ -142,9 +142,9 @@ def test_feed_is_same_after_replay_and_after_restore(batches: list[Batch], cut: 
 )
 def test_snapshot_with_misordered_feed_is_rejected(rows: list[Any]) -> None:
     world = World()
-    *chunks, _, tail = bodies(b"".join(world.state.freeze().chunks()))
+    *chunks, _, tail = frame_bodies(b"".join(world.state.freeze().chunks()))
     with pytest.raises(SnapshotError, match="event feed out of order"):
-        restore(framed([*chunks, rows_of("feed", rows), tail]))
+        restore(framed([*chunks, rows_frame("feed", rows), tail]))
 
 
 @pytest.mark.parametrize("page_items", [1, 2, 3, 16])

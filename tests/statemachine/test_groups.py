@@ -30,8 +30,9 @@ from deskraft.statemachine.spaces.spaces.model import (
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, NOW_MS, World
 from scripts.tools.small_limits import limited
 from tests.search_length import examples
-from tests.statemachine.support.groups import ATTIC, assert_valid, change, place, put, zoned
-from tests.statemachine.support.policies import ACTS, carry_out
+from tests.statemachine.support.random_bookings import ACTS, carry_out
+from tests.statemachine.support.spaces import ATTIC_RULES, change_group, put_group, put_in_zone, zoned_world
+from tests.statemachine.support.worlds import assert_valid
 
 LIMITS = "deskraft.statemachine.limits."
 
@@ -46,26 +47,26 @@ def wait(world: World, seat: str = "A1", user: str = "ann", start: int = FREE_CE
 
 def test_only_admin_creates_groups_and_changes_members() -> None:
     world = World()
-    assert put(world, "founders", by="ann").code == "forbidden"
-    assert put(world, "founders", new=False).code == "unknown-group"
-    outcome = put(world, "founders")
+    assert put_group(world, "founders", by="ann").code == "forbidden"
+    assert put_group(world, "founders", new=False).code == "unknown-group"
+    outcome = put_group(world, "founders")
     made = Group("founders", "Founders", f"{outcome.index}.0")
     assert [event for _, event in world.applied.events] == [GroupSet(made, "root", NOW_MS)]
-    assert put(world, "founders").code == "group-exists"
-    assert change(world, "ann bob", by="ann").code == "forbidden"
-    assert change(world, "ann", group_id="none").code == "unknown-group"
-    assert change(world, "ann nobody").code == "user-not-found"
+    assert put_group(world, "founders").code == "group-exists"
+    assert change_group(world, "ann bob", by="ann").code == "forbidden"
+    assert change_group(world, "ann", group_id="none").code == "unknown-group"
+    assert change_group(world, "ann nobody").code == "user-not-found"
     assert not world.state.accounts.members, "all of them, or nobody"
-    assert change(world, "ann bob").ok
+    assert change_group(world, "ann bob").ok
     assert [event for _, event in world.applied.events] == [
         GroupsChanged(user_id, ("founders",), "root", NOW_MS) for user_id in ("ann", "bob")
     ]
-    assert change(world, "ann").ok
+    assert change_group(world, "ann").ok
     assert world.applied.events == [], "it is so already"
     assert_valid(world)
-    assert put(world, "friends").ok
-    assert change(world, "bob", "", "friends").ok
-    assert change(world, "", "ann").ok
+    assert put_group(world, "friends").ok
+    assert change_group(world, "bob", "", "friends").ok
+    assert change_group(world, "", "ann").ok
     assert "ann" not in world.state.accounts.statuses
     assert world.state.accounts.groups_of("bob") == ("founders", "friends")
     assert [(each.what, each.subject, each.detail) for each in world.state.audit] == [
@@ -80,9 +81,9 @@ def test_only_admin_creates_groups_and_changes_members() -> None:
 
 
 def test_removing_group_drops_members_and_is_refused_while_in_use() -> None:
-    world = zoned()
-    assert change(world, "ann bob").ok
-    assert change(world, "bob", group_id="friends").ok
+    world = zoned_world()
+    assert change_group(world, "ann bob").ok
+    assert change_group(world, "bob", group_id="friends").ok
     assert world.do(RemoveGroup("founders"), session="s-root").code == "group-in-use"
     assert world.set_rules(SpaceRules("hq")).ok
     assert world.do(RemoveGroup("founders"), session="s-ann").code == "forbidden"
@@ -90,32 +91,32 @@ def test_removing_group_drops_members_and_is_refused_while_in_use() -> None:
     assert [event for _, event in world.applied.events] == [GroupRemoved("founders", "root", NOW_MS)]
     assert world.state.accounts.members == {"friends": {"bob": None}}
     assert world.do(RemoveGroup("founders"), session="s-root").code == "unknown-group"
-    assert world.set_rules(SpaceRules("hq", zones=(ATTIC,))).code == "unknown-group"
+    assert world.set_rules(SpaceRules("hq", zones=(ATTIC_RULES,))).code == "unknown-group"
     assert_valid(world)
 
 
 def test_blocked_user_stays_in_group_and_erased_user_leaves() -> None:
-    world = zoned()
-    assert change(world, "ann bob").ok
+    world = zoned_world()
+    assert change_group(world, "ann bob").ok
     assert world.do(SetBlocked("bob", blocked=True), session="s-root").ok
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     assert world.state.accounts.members == {"founders": {"bob": None}}
-    assert change(world, "ann").code == "user-not-found"
+    assert change_group(world, "ann").code == "user-not-found"
     assert_valid(world)
 
 
 def test_group_count_and_size_are_limited() -> None:
-    world = zoned()
+    world = zoned_world()
     with limited({LIMITS + "MAX_GROUPS": 2}):
-        outcome = put(world, "more")
+        outcome = put_group(world, "more")
         assert (outcome.code, outcome.result) == ("too-many-groups", Limit(2))
     with limited({LIMITS + "MAX_GROUPS_PER_USER": 1, LIMITS + "MAX_GROUP_MEMBERS": 1}):
-        assert change(world, "ann").ok
-        outcome = change(world, "ann", group_id="friends")
+        assert change_group(world, "ann").ok
+        outcome = change_group(world, "ann", group_id="friends")
         assert (outcome.code, outcome.result) == ("too-many-groups", Limit(1))
-        outcome = change(world, "bob")
+        outcome = change_group(world, "bob")
         assert (outcome.code, outcome.result) == ("group-full", Limit(1))
-        assert change(world, "bob", "ann").ok, "one comes, one goes"
+        assert change_group(world, "bob", "ann").ok, "one comes, one goes"
     assert world.state.accounts.members == {"founders": {"bob": None}}
 
 
@@ -123,12 +124,12 @@ def test_group_count_and_size_are_limited() -> None:
 
 
 def test_only_members_staff_and_admins_can_book_reserved_zone() -> None:
-    world = zoned()
+    world = zoned_world()
     outcome = world.book()
     assert (outcome.code, outcome.result) == ("reserved", Limit(0, groups=("founders",)))
     assert world.book("b3", "A3").ok
     assert world.book("b4", "A4").ok
-    assert change(world, "ann").ok
+    assert change_group(world, "ann").ok
     assert world.book().ok
     assert world.book("b5", "A2", user="bob").code == "reserved"
     assert world.do(SetStaff("bob", ("hq",)), session="s-root").ok
@@ -138,7 +139,7 @@ def test_only_members_staff_and_admins_can_book_reserved_zone() -> None:
 
 
 def test_reserved_zone_opens_to_everyone_at_release_time() -> None:
-    world = zoned(ZoneRules("attic", ("founders",), 60))
+    world = zoned_world(ZoneRules("attic", ("founders",), 60))
     outcome = world.book()
     until_ms = FREE_CELL * CELL_MS - HOUR_MS
     assert (outcome.code, outcome.result) == ("reserved", Limit(0, until_ms, groups=("founders",)))
@@ -150,7 +151,7 @@ def test_reserved_zone_opens_to_everyone_at_release_time() -> None:
 
 def test_free_seat_suggestions_exclude_seats_reserved_for_others() -> None:
     # Slots that start by 11:00 are already open to everyone.
-    world = zoned(ZoneRules("attic", ("founders",), 180))
+    world = zoned_world(ZoneRules("attic", ("founders",), 180))
     assert world.book("b1", "A1", user="root").ok
     assert world.book("b3", "A3", user="root").ok
     refused = world.book("b2", "A1")
@@ -166,16 +167,16 @@ def test_free_seat_suggestions_exclude_seats_reserved_for_others() -> None:
     assert world.book("b4", "A4", late, user="root").ok
     refused = world.book("b5", "A4", late)
     assert {each.seat_id for each in refused.alternatives} == {"A4", "A5", "A6", "A3"}
-    assert change(world, "bob").ok
+    assert change_group(world, "bob").ok
     refused = world.book("b5", "A4", late, user="bob")
     assert [each.seat_id for each in refused.alternatives if each.seat_id != "A4"] == ["A5", "A6", "A1"]
 
 
 def test_former_member_can_change_seat_in_zone_but_not_add_time() -> None:
-    world = zoned()
-    assert change(world, "ann").ok
+    world = zoned_world()
+    assert change_group(world, "ann").ok
     assert world.book(slots=2).ok
-    assert change(world, "", "ann").ok
+    assert change_group(world, "", "ann").ok
 
     def move(seat: str, start: int, slots: int) -> str:
         booking = world.state.bookings.by_id["b1"]
@@ -192,7 +193,7 @@ def test_former_member_can_change_seat_in_zone_but_not_add_time() -> None:
 
 def test_waitlisted_user_gets_seat_when_reserved_zone_opens_to_everyone() -> None:
     """The waiter is promoted at the release time, ahead of a new booking. A waiter for any seat gets the first seat released."""
-    world = zoned(ZoneRules("attic", ("founders",), 60), ZoneRules("hall", ("founders",), 90))
+    world = zoned_world(ZoneRules("attic", ("founders",), 60), ZoneRules("hall", ("founders",), 90))
     for number, seat in enumerate(("A2", "A4", "A5", "A6")):
         assert world.book(f"r{number}", seat, user="root").ok
     assert wait(world, "").ok
@@ -209,11 +210,11 @@ def test_waitlisted_user_gets_seat_when_reserved_zone_opens_to_everyone() -> Non
 
 
 def test_non_member_cannot_join_waitlist_for_permanently_reserved_zone() -> None:
-    assert wait(zoned()).code == "reserved"
+    assert wait(zoned_world()).code == "reserved"
 
 
 def _join(world: World) -> Outcome:
-    return change(world, "ann")
+    return change_group(world, "ann")
 
 
 def _open(world: World) -> Outcome:
@@ -221,12 +222,12 @@ def _open(world: World) -> Outcome:
 
 
 def _carry_out_of_the_attic(world: World) -> Outcome:
-    return place(world, "A1", "hall")
+    return put_in_zone(world, "A1", "hall")
 
 
 @pytest.mark.parametrize("let_in", [_join, _open, _carry_out_of_the_attic])
 def test_waitlisted_user_gets_seat_on_gaining_access_to_seat(let_in: object) -> None:
-    world = zoned(ZoneRules("attic", ("founders",), 60))
+    world = zoned_world(ZoneRules("attic", ("founders",), 60))
     assert wait(world).ok
     assert "for-ann" not in world.state.bookings.by_id
     assert callable(let_in)
@@ -242,13 +243,13 @@ def test_waitlisted_user_gets_seat_on_gaining_access_to_seat(let_in: object) -> 
         (ZoneRules("attic", ()),),
         (ZoneRules("attic", ("friends", "founders", "founders")),),
         (ZoneRules("attic", ("founders",), -5),),
-        (ATTIC, ATTIC),
-        (ZoneRules("hall", ("founders",)), ATTIC),
+        (ATTIC_RULES, ATTIC_RULES),
+        (ZoneRules("hall", ("founders",)), ATTIC_RULES),
     ],
     ids=str,
 )
 def test_invalid_zone_rules_and_group_commands_are_malformed(zones: tuple[ZoneRules, ...]) -> None:
-    world = zoned()
+    world = zoned_world()
     assert world.set_rules(SpaceRules("hq", zones=zones)).code == "malformed"
     commands: list[Command] = [
         PutGroup("", "Name", new=True),
@@ -269,13 +270,13 @@ def test_non_member_cannot_book_reserved_zone_by_any_method_before_it_opens_to_a
     release_minutes: int, acts: list[tuple[str, ...]]
 ) -> None:
     """The first day begins in 15 hours, so a 16-hour release time opens part of it at once and more with each hour."""
-    world = zoned(ZoneRules("attic", ("founders",), release_minutes))
+    world = zoned_world(ZoneRules("attic", ("founders",), release_minutes))
     members = set[str]()
     for number, act in enumerate(acts):
         before = dict(world.state.bookings.by_id)
         if act[0] == "member":
             members ^= {act[1]}
-            assert change(world, *((act[1], "") if act[1] in members else ("", act[1]))).ok
+            assert change_group(world, *((act[1], "") if act[1] in members else ("", act[1]))).ok
         else:
             carry_out(world, number, *act)  # type: ignore[arg-type]  # `act` has the shape that `ACTS` generates.
         for booking in world.state.bookings.by_id.values():

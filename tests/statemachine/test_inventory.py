@@ -11,8 +11,7 @@ from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailText
 from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy
 from scripts.tools.model.builders import FREE_CELL
-from tests.statemachine.support.inventory import Inventory
-from tests.statemachine.support.spaces import ATTIC
+from tests.statemachine.support.spaces import ATTIC, Inventory
 
 
 def test_the_first_space_of_a_new_cluster_can_be_deleted():

@@ -4,7 +4,7 @@ from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, World
-from tests.statemachine.support.lost_segments import log_in_again
+from tests.statemachine.support.accounts import renew_admin_session
 
 
 def archived(version=3):
@@ -14,7 +14,7 @@ def archived(version=3):
     world.booked("a", "A1")
     world.booked("b", "A2")
     world.now_ms += 9 * DAY_MS
-    log_in_again(world)
+    renew_admin_session(world)
     return world
 
 

@@ -19,7 +19,7 @@ from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from scripts.tools.model.builders import FREE_CELL, HOUR
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.passes import TEAM, selling
+from tests.statemachine.support.passes import TEAM, world_with_passes
 
 ANN = AccountKey("ann", "", "day")
 TODAY = EPOCH_DAY + FREE_CELL // CELLS_PER_DAY
@@ -44,7 +44,7 @@ def test_renewal_is_on_its_day_or_the_last_day_of_a_shorter_month(day_of_month):
 
 
 def test_renewal_follows_a_clock_change():
-    world = selling()
+    world = world_with_passes()
     assert world.do(plan(world), session="s-root").ok
     offsets = (0, HOUR), (FREE_CELL + 9 * CELLS_PER_DAY, 2 * HOUR)
     assert world.do(NoteZoneData(world.state.spaces.by_id["hq"].timezone, offsets), scope="zones:").ok
@@ -55,7 +55,7 @@ def test_renewal_follows_a_clock_change():
 
 
 def test_booking_that_overtakes_the_timer_renews_the_plan_once(monkeypatch):
-    world = selling()
+    world = world_with_passes()
     for key in TEAM, ANN:
         assert world.do(plan(world, key), session="s-root").ok
     monkeypatch.setattr(upkeep, "MAX_DUE_PER_ENTRY", 1)
@@ -74,7 +74,7 @@ def test_booking_that_overtakes_the_timer_renews_the_plan_once(monkeypatch):
 
 
 def test_stopped_plan_keeps_its_month_and_does_not_renew():
-    world = selling()
+    world = world_with_passes()
     assert world.do(plan(world), session="s-root").ok
     assert world.do(StopPlan(ANN), session="s-root").ok
     assert world.state.passes.accounts[ANN].balance == 3
@@ -84,7 +84,7 @@ def test_stopped_plan_keeps_its_month_and_does_not_renew():
 
 
 def test_erased_member_leaves_no_plan():
-    world = selling()
+    world = world_with_passes()
     assert world.do(plan(world), session="s-root").ok
     assert world.do(DeleteAccount("ann"), session="s-root").ok
     world.now_ms += SOON_MS
@@ -95,7 +95,7 @@ def test_erased_member_leaves_no_plan():
 
 @pytest.mark.system
 def test_ten_thousand_plans_renew_once_in_bounded_steps():
-    world = selling()
+    world = world_with_passes()
     state = world.state
     assert world.do(plan(world), session="s-root").ok
     for name in (f"member{number}" for number in range(9_999)):
@@ -125,5 +125,5 @@ def test_ten_thousand_plans_renew_once_in_bounded_steps():
     ],
 )
 def test_invalid_plan_is_malformed(change):
-    world = selling()
+    world = world_with_passes()
     assert world.do(replace(plan(world), **change), session="s-root").code == "malformed"

@@ -13,7 +13,7 @@ from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Limit, Outage, Policy
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World
 from scripts.tools.model.checker import complaints
-from tests.statemachine.support.refitting import CLOSED_TODAY, CLOSURE, USUAL, put_seat, revise
+from tests.statemachine.support.spaces import CLOSED_TODAY, CLOSURE, USUAL_WINDOWS, put_seat, revise
 
 # Two daily windows of 18 slots, each 45 minutes long.
 QUARTERS = ((OPEN_CELL, 18), (OPEN_CELL + CELLS_PER_DAY, 18))
@@ -22,7 +22,7 @@ QUARTERS = ((OPEN_CELL, 18), (OPEN_CELL + CELLS_PER_DAY, 18))
 def booked(
     world: World, name: str = "b1", seat: str = "A1", start: int = FREE_CELL, slots: int = 1
 ) -> Booking:
-    return world.booked(name, seat, start, slots, user="ann", grid=world.grid(*USUAL))
+    return world.booked(name, seat, start, slots, user="ann", grid=world.grid(*USUAL_WINDOWS))
 
 
 def to_seat(world: World, seat: str, name: str = "b1") -> Outcome:
@@ -34,7 +34,7 @@ def to_seat(world: World, seat: str, name: str = "b1") -> Outcome:
 
 
 def to_time(world: World, start: int, slots: int = 1, name: str = "b1", **grid: Any) -> Outcome:
-    want = BookSeat(name, "hq", "A1", start, slots, world.grid(*grid.pop("windows", USUAL), **grid))
+    want = BookSeat(name, "hq", "A1", start, slots, world.grid(*grid.pop("windows", USUAL_WINDOWS), **grid))
     command = MoveBooking(world.state.bookings.by_id[name].revision, want)
     return world.do(command, scope="ann", session="s-ann")
 

@@ -10,7 +10,7 @@ import pytest
 
 from scripts.tools.model.builders import DAY_MS
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.one_life import ADDRESSES, Life
+from tests.statemachine.support.account_model import ADDRESSES, Life
 
 STEPS = (
     Life.is_imported, Life.is_imported, Life.gets_address_from_list, Life.is_invited, Life.opens_earlier_link,

@@ -32,14 +32,14 @@ from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import DAY_MS, HOUR
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.gates.support.booking import world_at
+from tests.statemachine.support.spaces import premises_at
 
 
-class Office:
+class RandomPlanHolder:
     def __init__(self, seed):
         self.rng = random.Random(seed)
         self.unit = "desk_hour" if seed % 3 else "day"
-        self.world = world = world_at(VERSION)
+        self.world = world = premises_at(VERSION)
         assert world.do(NoteZoneData(world.state.spaces.by_id["hq"].timezone, ((0, 0),)), scope="zones:").ok
         assert world.admin(PutGroup("team", "Team", new=True)).ok
         assert world.admin(ChangeGroup("team", ("ann",), ())).ok
@@ -131,14 +131,22 @@ class Office:
 
 
 WEIGHTS = {
-    Office.book: 7, Office.move: 5, Office.cancel: 3, Office.undo: 3, Office.answer: 3, Office.sell_plan: 2,
-    Office.stop_plan: 1, Office.sell_pack: 1, Office.set_policy: 1, Office.wait: 1,
-}  # fmt: skip
+    RandomPlanHolder.book: 7,
+    RandomPlanHolder.move: 5,
+    RandomPlanHolder.cancel: 3,
+    RandomPlanHolder.undo: 3,
+    RandomPlanHolder.answer: 3,
+    RandomPlanHolder.sell_plan: 2,
+    RandomPlanHolder.stop_plan: 1,
+    RandomPlanHolder.sell_pack: 1,
+    RandomPlanHolder.set_policy: 1,
+    RandomPlanHolder.wait: 1,
+}
 
 
 def run(seed):
     """Check the invariants after each of 100 steps. Return whether any passes were ever not covered."""
-    office = Office(seed)
+    office = RandomPlanHolder(seed)
     state = office.world.state
     was_not_covered = False
     for step in office.rng.choices(list(WEIGHTS), list(WEIGHTS.values()), k=100):
@@ -146,7 +154,9 @@ def run(seed):
         was_not_covered |= before > 0
         step(office)
         assert violations(state) == [], (seed, step)
-        assert step not in (Office.book, Office.cancel) or office.not_covered() <= before, (seed, step)
+        assert (
+            step not in (RandomPlanHolder.book, RandomPlanHolder.cancel) or office.not_covered() <= before
+        ), (seed, step)
     in_ledger = Counter()
     for line in state.passes.ledger.values():
         in_ledger[line.key, line.day] += line.amount if line.kind == "advanced" else 0

@@ -1,4 +1,4 @@
-"""Tests of passes: competing bookings in one entry, retention and malformed commands. See also `tests/api/test_passes.py`."""
+"""Tests of passes: competing bookings in one entry, retention and malformed commands. See also `tests/api/booking/passes/test_passes.py`."""
 
 from __future__ import annotations
 
@@ -12,13 +12,14 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.passes import violations
-from tests.statemachine.support.groups import assert_valid, change
-from tests.statemachine.support.passes import TEAM, selling
+from tests.statemachine.support.passes import TEAM, world_with_passes
+from tests.statemachine.support.spaces import change_group
+from tests.statemachine.support.worlds import assert_valid
 
 
 def test_first_of_two_bookings_in_one_entry_gets_last_pass() -> None:
-    world = selling()
-    assert change(world, "ann bob").ok
+    world = world_with_passes()
+    assert change_group(world, "ann bob").ok
     expiring = Lot(3, 740_000, world.now_ms + 10**9)
     for item in Adjustment("grant", TEAM, expiring), Adjustment("correct", TEAM, Lot(-2), "typo"):
         assert world.do(AdjustPasses((item,)), session="s-root").ok
@@ -36,9 +37,9 @@ def test_first_of_two_bookings_in_one_entry_gets_last_pass() -> None:
 
 def test_retention_removes_old_booking_details_from_ledger(monkeypatch) -> None:
     monkeypatch.setattr(retention, "LEDGER_SWEEP_STEP", 2)
-    world = selling()
+    world = world_with_passes()
     assert world.set_rules(SpaceRules("hq", policy=Policy(passes_required=True), keep_history_months=1)).ok
-    assert change(world, "ann").ok
+    assert change_group(world, "ann").ok
     assert world.do(AdjustPasses((Adjustment("grant", TEAM, Lot(5)),)), session="s-root").ok
     for name, days in ("ahead", 60), ("old", 0), ("older", 1):
         start = FREE_CELL + days * CELLS_PER_DAY
@@ -67,4 +68,4 @@ def test_retention_removes_old_booking_details_from_ledger(monkeypatch) -> None:
     ],
 )
 def test_invalid_pass_adjustment_is_malformed(item: Adjustment) -> None:
-    assert selling().do(AdjustPasses((item,)), session="s-root").code == "malformed"
+    assert world_with_passes().do(AdjustPasses((item,)), session="s-root").code == "malformed"

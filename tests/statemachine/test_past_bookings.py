@@ -9,11 +9,12 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import History, ImportBookings, PastBooking
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL
-from tests.statemachine.support.imports import a_world, assert_valid, do, item, result
+from tests.statemachine.support.bookings import import_item, import_result, world_for_imports
+from tests.statemachine.support.worlds import assert_valid_and_restorable, send_as
 
 
 def current():
-    world = a_world()
+    world = world_for_imports()
     assert world.do(RaiseVersion(3)).ok
     return world
 
@@ -30,30 +31,30 @@ def history(*bookings, checked_at=0, entropy=b"entropy"):
 def test_old_imported_bookings_are_archived_in_order_and_count_in_quotas():
     world = current()
     state = world.state
-    assert do(world, ImportBookings((item(world, "root", 1),))).ok
+    assert send_as(world, ImportBookings((import_item(world, "root", 1),))).ok
     events = len(state.feed)
 
-    assert result(do(world, history(past(1, 400), past(2, 20), past(3, 2)))).added == 3
+    assert import_result(send_as(world, history(past(1, 400), past(2, 20), past(3, 2)))).added == 3
 
     assert [decode_personal(row.personal).position for row in state.archive.view().pending] == [1, 2]
     assert (list(state.bookings.by_id), state.booking_positions.pinned) == (["i1", "p3"], {"i1": 0})
     assert state.archive.used_cells("root", "hq", 0, NOW_CELL) == HOUR
     assert len(state.feed) == events
-    assert_valid(world)
+    assert_valid_and_restorable(world)
 
 
 def test_import_is_refused_if_another_import_ran_since_its_validation():
     world = current()
-    assert do(world, history(past(1, 400))).ok
-    assert do(world, history(past(2, 400))).code == "rules-changed"
-    assert do(world, history(past(2, 399), checked_at=1)).ok
+    assert send_as(world, history(past(1, 400))).ok
+    assert send_as(world, history(past(2, 400))).code == "rules-changed"
+    assert send_as(world, history(past(2, 399), checked_at=1)).ok
 
 
 def test_archive_salts_depend_on_command_entropy():
     salts = set()
     for entropy in (b"one", b"two"):
         world = current()
-        do(world, history(past(1, 400), past(2, 399), entropy=entropy))
+        send_as(world, history(past(1, 400), past(2, 399), entropy=entropy))
         salts |= {decode_personal(row.personal).salt for row in world.state.archive.view().pending}
     assert len(salts) == 4
 
@@ -69,7 +70,9 @@ def test_archive_salts_depend_on_command_entropy():
 )
 def test_history_import_is_atomic(wrong, code):
     world = current()
-    assert result(do(world, history(past(1, 400), replace(past(2, 400), **wrong)))).refused == ((1, code),)
+    assert import_result(send_as(world, history(past(1, 400), replace(past(2, 400), **wrong)))).refused == (
+        (1, code),
+    )
     assert world.state.archive.mark.rows == world.state.archive.mark.imports == 0
 
 
@@ -85,7 +88,7 @@ def test_history_import_is_atomic(wrong, code):
     ],
 )
 def test_invalid_past_booking_is_malformed(wrong):
-    assert do(current(), history(replace(past(1, 400), **wrong))).code == "malformed"
+    assert send_as(current(), history(replace(past(1, 400), **wrong))).code == "malformed"
 
 
 def test_history_import_requires_rules_version_3():

@@ -13,7 +13,8 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import DAY_MS, World
-from tests.statemachine.support.registration import assert_valid, secret
+from tests.statemachine.support.accounts import secret_hash
+from tests.statemachine.support.worlds import assert_valid
 
 
 @pytest.fixture
@@ -27,12 +28,12 @@ def world() -> World:
 
 
 def invite(world: World, name: str, user_id: str = "kim", *, by_mail: bool = False) -> Outcome:
-    command = InvitePeople(name, (PersonalLink(user_id, secret(name)),), DAY_MS, by_mail, "en")
+    command = InvitePeople(name, (PersonalLink(user_id, secret_hash(name)),), DAY_MS, by_mail, "en")
     return world.do(command, session="s-root")
 
 
 def accept(world: World, name: str, password_hash: str = "first") -> str:
-    return world.do(AcceptInvitation(secret(name), password_hash)).code
+    return world.do(AcceptInvitation(secret_hash(name), password_hash)).code
 
 
 @pytest.mark.parametrize("by_mail", [False, True])

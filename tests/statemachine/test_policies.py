@@ -26,7 +26,15 @@ from scripts.tools.model.builders import FREE_CELL, HOUR, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.search_length import examples
-from tests.statemachine.support.policies import ACTS, EVENING, MONTHS, WEEKS, WINDOWS, carry_out, want
+from tests.statemachine.support.random_bookings import (
+    ACTS,
+    EVENING,
+    MONTHS,
+    WEEKS,
+    WINDOWS,
+    carry_out,
+    evening_booking,
+)
 
 LIMIT_OF = {
     "beyond-horizon": "horizon_days",
@@ -62,7 +70,7 @@ def test_rejected_multi_booking_reports_remaining_quota_from_rules_version_2(
 ) -> None:
     world = with_policy(Policy(weekly_minutes=90))
     world.state.version = version
-    items = tuple(want(world, seat, seat, EVENING) for seat in ("A1", "A2"))
+    items = tuple(evening_booking(world, seat, seat, EVENING) for seat in ("A1", "A2"))
     result = world.do(BookTogether(items), session="s-ann").result
     assert isinstance(result, BasketResult)
     assert (result.items[1].limit, result.items[1].left, result.items[1].next_cell) == reported
@@ -70,13 +78,13 @@ def test_rejected_multi_booking_reports_remaining_quota_from_rules_version_2(
 
 def test_rejected_multi_booking_reports_exceeded_limit_for_each_item() -> None:
     world = with_policy(Policy(live_bookings=2, longest_minutes=60))
-    items = tuple(want(world, f"b{number}", "A1", EVENING + HOUR * number) for number in range(3))
+    items = tuple(evening_booking(world, f"b{number}", "A1", EVENING + HOUR * number) for number in range(3))
     outcome = world.do(BookTogether(items), scope="ann", session="s-ann")
     assert outcome.code == "too-many-live"
     assert isinstance(outcome.result, BasketResult)
     assert [each.code for each in outcome.result.items] == ["ok", "ok", "too-many-live"]
     assert limits(outcome.result) == [0, 0, 2]
-    items = (want(world, "b0", "A1", EVENING), want(world, "b1", "A2", EVENING, 2))
+    items = (evening_booking(world, "b0", "A1", EVENING), evening_booking(world, "b1", "A2", EVENING, 2))
     outcome = world.do(BookTogether(items), scope="ann", session="s-ann")
     assert outcome.code == "too-long"
     assert isinstance(outcome.result, BasketResult)
@@ -87,7 +95,7 @@ def test_rejected_multi_booking_reports_exceeded_limit_for_each_item() -> None:
 
 def test_series_booking_result_reports_exceeded_limit_for_each_date() -> None:
     world = with_policy(Policy(live_bookings=2))
-    items = tuple(want(world, f"b{day}", "A1", EVENING + CELLS_PER_DAY * day) for day in range(3))
+    items = tuple(evening_booking(world, f"b{day}", "A1", EVENING + CELLS_PER_DAY * day) for day in range(3))
     outcome = world.do(BookSeries("s", "", True, items), scope="ann", session="s-ann")
     assert outcome.code == "too-many-live"
     assert isinstance(outcome.result, BasketResult)
@@ -97,7 +105,7 @@ def test_series_booking_result_reports_exceeded_limit_for_each_date() -> None:
     assert isinstance(outcome.result, SeriesResult)
     assert [each.code for each in outcome.result.items] == ["ok", "ok", "too-many-live"]
     assert limits(outcome.result) == [0, 0, 2]
-    again = tuple(want(world, f"c{day}", "A2", EVENING + CELLS_PER_DAY * day) for day in range(2))
+    again = tuple(evening_booking(world, f"c{day}", "A2", EVENING + CELLS_PER_DAY * day) for day in range(2))
     outcome = world.do(BookSeries("t", "", False, again), scope="ann", session="s-ann")
     assert outcome.code == "too-many-live"
     assert isinstance(outcome.result, BasketResult)
@@ -109,7 +117,7 @@ def test_series_booking_result_reports_exceeded_limit_for_each_date() -> None:
 
 
 def request(world: World, name: str, seat: str, start: int, slots: int = 1, user: str = "ann") -> Outcome:
-    return world.do(want(world, name, seat, start, slots), session=f"s-{user}")
+    return world.do(evening_booking(world, name, seat, start, slots), session=f"s-{user}")
 
 
 @pytest.mark.parametrize(
@@ -151,7 +159,7 @@ def test_waitlisted_user_gets_seat_when_weekly_quota_frees_up() -> None:
     world = with_policy(Policy(weekly_minutes=60))
     assert request(world, "taken", "A1", EVENING, user="bob").ok
     assert request(world, "b1", "A2", EVENING + CELLS_PER_DAY).ok
-    assert world.do(JoinWaitlist("w1", want(world, "for-ann", "A1", EVENING)), session="s-ann").ok
+    assert world.do(JoinWaitlist("w1", evening_booking(world, "for-ann", "A1", EVENING)), session="s-ann").ok
     assert world.cancel("taken", user="bob").ok
     assert "for-ann" not in world.state.bookings.by_id
     assert world.cancel("b1").ok

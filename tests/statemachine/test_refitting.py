@@ -29,13 +29,13 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, SEATS, World
 from scripts.tools.model.checker import complaints
 from tests.search_length import examples
-from tests.statemachine.support.refitting import CLOSED_TODAY, CLOSURE, USUAL, put_seat, revise
+from tests.statemachine.support.spaces import CLOSED_TODAY, CLOSURE, USUAL_WINDOWS, put_seat, revise
 
 
 def join(
     world: World, name: str, seat: str = "A1", start: int = FREE_CELL, slots: int = 1, user: str = "ann"
 ) -> Outcome:
-    want = BookSeat(f"b-{name}", "hq", seat, start, slots, world.grid(*USUAL))
+    want = BookSeat(f"b-{name}", "hq", seat, start, slots, world.grid(*USUAL_WINDOWS))
     return world.do(JoinWaitlist(name, want), scope=user, session=f"s-{user}")
 
 
@@ -57,7 +57,7 @@ def rested(world: World) -> None:
 def lined_up() -> World:
     """Create a world in which Bob has booked A1, and Ann and then root are on the waitlist for it."""
     world = World()
-    world.booked("b1", user="bob", grid=world.grid(*USUAL))
+    world.booked("b1", user="bob", grid=world.grid(*USUAL_WINDOWS))
     join(world, "w1", user="ann")
     join(world, "w2", user="root")
     return world
@@ -77,7 +77,7 @@ def test_waitlist_survives_space_change_that_leaves_time_slots_unchanged() -> No
 
 def test_new_opening_hours_end_only_waitlist_entries_outside_them() -> None:
     world = lined_up()
-    world.booked("b2", start=FREE_CELL + CELLS_PER_DAY, user="bob", grid=world.grid(*USUAL))
+    world.booked("b2", start=FREE_CELL + CELLS_PER_DAY, user="bob", grid=world.grid(*USUAL_WINDOWS))
     join(world, "w3", start=FREE_CELL + CELLS_PER_DAY, user="ann")
     revise(world, CLOSED_TODAY, special_days=(CLOSURE,))
     assert [status(world, name) for name in ("w1", "w2", "w3")] == ["outdated", "outdated", "waiting"]
@@ -97,7 +97,7 @@ def test_removing_closure_gives_seat_to_waitlisted_user_in_same_log_entry() -> N
         then="cancel",
     )
     assert world.state.bookings.by_id["b1"].status == "cancelled"
-    outcome = revise(world, USUAL, special_days=())
+    outcome = revise(world, USUAL_WINDOWS, special_days=())
     assert [status(world, name) for name in ("w1", "w2")] == ["promoted", "waiting"]
     assert isinstance(world.applied.events[outcome.position][1], SpaceRevised)
     assert isinstance(world.applied.events[-1][1], WaiterPromoted)
@@ -106,12 +106,12 @@ def test_removing_closure_gives_seat_to_waitlisted_user_in_same_log_entry() -> N
 
 def test_user_who_gets_seat_when_space_reopens_loses_overlapping_waitlist_entry() -> None:
     world = World()
-    world.booked("b1", user="bob", grid=world.grid(*USUAL))
+    world.booked("b1", user="bob", grid=world.grid(*USUAL_WINDOWS))
     join(world, "w1", slots=2, user="ann")
     join(world, "w2", user="ann")
     closing = ((OPEN_CELL, OPEN_CELL + 14 * HOUR),)
     revise(world, CLOSED_TODAY, special_days=(CLOSURE,), closing=closing, then="cancel")
-    revise(world, USUAL, special_days=())
+    revise(world, USUAL_WINDOWS, special_days=())
     assert world.state.bookings.by_id["b-w1"].end_cell == FREE_CELL + 2 * HOUR
     assert list(world.state.waitlist.by_id) == ["w1"]
     rested(world)
@@ -125,7 +125,7 @@ def test_waitlist_entry_survives_shorter_slots_but_ends_if_slots_no_longer_align
     assert (want.slots, want.grid.slot_cells, want.grid.windows) == (2, HOUR // 2, (halves[0],))
     revise(world, ((OPEN_CELL, 9),), slot_minutes=90)
     assert status(world, "w1") == "outdated"
-    revise(world, USUAL, slot_minutes=60)
+    revise(world, USUAL_WINDOWS, slot_minutes=60)
     assert status(world, "w1") == "waiting", "it fits again"
     world.cancel("b1", user="bob")
     assert status(world, "w1") == "promoted"
@@ -143,8 +143,8 @@ def test_reactivating_space_gives_seat_to_waitlisted_user() -> None:
 
 def test_relaxing_policy_gives_seat_to_waitlisted_user_it_had_blocked() -> None:
     world = World()
-    world.booked("b1", user="bob", grid=world.grid(*USUAL))
-    world.booked("b2", "A2", user="ann", grid=world.grid(*USUAL))
+    world.booked("b1", user="bob", grid=world.grid(*USUAL_WINDOWS))
+    world.booked("b2", "A2", user="ann", grid=world.grid(*USUAL_WINDOWS))
     revise(world, policy=Policy(live_bookings=1))
     join(world, "w1", user="ann")
     world.cancel("b1", user="bob")
@@ -156,7 +156,7 @@ def test_relaxing_policy_gives_seat_to_waitlisted_user_it_had_blocked() -> None:
 def test_new_or_reactivated_seat_goes_to_waitlisted_user_in_same_log_entry() -> None:
     world = World()
     for seat in SEATS:
-        world.booked(f"b-{seat}", seat, user="bob", grid=world.grid(*USUAL))
+        world.booked(f"b-{seat}", seat, user="bob", grid=world.grid(*USUAL_WINDOWS))
     join(world, "w1", seat="", user="ann")
     join(world, "w2", seat="A1", user="root")
     put_seat(world, "A1", retired=True, then="cancel")
@@ -251,7 +251,7 @@ def _carry_out(
     details = world.state.spaces.details_of("hq", seat)
     retired = details is not None and details.retired
     closed = bool(rules_of(world.state, "hq").special_days)
-    windows = CLOSED_TODAY if closed else USUAL
+    windows = CLOSED_TODAY if closed else USUAL_WINDOWS
     if kind == "book":
         world.book(f"b{number}", seat, start, slots, user=user, grid=world.grid(*windows))
     elif kind.startswith("join"):
@@ -274,7 +274,7 @@ def _carry_out(
             then=then,
         )
     elif kind == "open":
-        revise(world, USUAL, special_days=())
+        revise(world, USUAL_WINDOWS, special_days=())
     elif kind == "out":
         put_seat(world, seat, retired=retired, outages=(Outage(start, start + HOUR, ""),), then=then)
     elif kind == "in":

@@ -25,7 +25,8 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
-from tests.statemachine.support.registration import assert_valid, secret
+from tests.statemachine.support.accounts import secret_hash
+from tests.statemachine.support.worlds import assert_valid
 
 DAY_MS = 24 * 3_600_000
 
@@ -46,17 +47,19 @@ def invite(
     uses: int = 1,
     address: str = "",
 ) -> Outcome:
-    command = Invite(name, secret(name), role, groups, uses, 7 * DAY_MS, address, "en")
+    command = Invite(name, secret_hash(name), role, groups, uses, 7 * DAY_MS, address, "en")
     return world.do(command, session="s-root")
 
 
 def register(world: World, login: str, invitation: str = "") -> Outcome:
-    command = RegisterUser(login, login, login, "hash", invitation=secret(invitation) if invitation else b"")
+    command = RegisterUser(
+        login, login, login, "hash", invitation=secret_hash(invitation) if invitation else b""
+    )
     return world.do(command, scope=f"login:{login}")
 
 
 def request(world: World, address: str, name: str = "a1") -> Outcome:
-    return world.do(AskToRegister(name, secret(name), address, "ru", "c1"), scope="x")
+    return world.do(AskToRegister(name, secret_hash(name), address, "ru", "c1"), scope="x")
 
 
 def test_registration_is_open_until_admin_closes_it() -> None:
@@ -121,7 +124,7 @@ def test_invitation_ends_on_withdrawal_expiry_or_creator_demotion() -> None:
     assert world.do(WithdrawInvitation("i1"), session="s-root").code == "invitation-not-found"
     assert register(world, "carl", "i1").code == "invitation-ended"
     assert world.do(SetRole("ann", "admin"), session="s-root").ok
-    assert world.do(Invite("i3", secret("i3"), "user", (), 1, DAY_MS, "", "en"), session="s-ann").ok
+    assert world.do(Invite("i3", secret_hash("i3"), "user", (), 1, DAY_MS, "", "en"), session="s-ann").ok
     assert world.do(SetRole("ann", "user"), session="s-root").ok
     assert register(world, "carl", "i3").code == "invitation-ended"
     assert world.do(SetRole("ann", "admin"), session="s-root").ok
@@ -138,11 +141,11 @@ def test_invitation_ends_on_withdrawal_expiry_or_creator_demotion() -> None:
     "command",
     [
         Invite("i1", b"short", "user", (), 1, DAY_MS, "", "en"),
-        Invite("i1", secret("i1"), "admin", (), 2, DAY_MS, "", "en"),
-        Invite("i1", secret("i1"), "user", (), 2, DAY_MS, "a@b.example", "en"),
-        Invite("i1", secret("i1"), "user", (), 0, DAY_MS, "", "en"),
-        Invite("i1", secret("i1"), "user", (), 1, 0, "", "en"),
-        Invite("i1", secret("i1"), "user", (), 1, DAY_MS, "no address", "en"),
+        Invite("i1", secret_hash("i1"), "admin", (), 2, DAY_MS, "", "en"),
+        Invite("i1", secret_hash("i1"), "user", (), 2, DAY_MS, "a@b.example", "en"),
+        Invite("i1", secret_hash("i1"), "user", (), 0, DAY_MS, "", "en"),
+        Invite("i1", secret_hash("i1"), "user", (), 1, 0, "", "en"),
+        Invite("i1", secret_hash("i1"), "user", (), 1, DAY_MS, "no address", "en"),
         SetRegistration(RegistrationRule("domain")),
         SetRegistration(RegistrationRule("domain", ("Example.org",))),
         SetRegistration(RegistrationRule("domain", ("a b",))),

@@ -26,19 +26,21 @@ from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR, HOUR_MS, TODAY
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.budget import KEEP, Office, drain
+from tests.statemachine.support.offices import LargeOffice
+from tests.statemachine.support.spaces import NO_CONSENT
+from tests.statemachine.support.worlds import drain
 
 ANSWERS = ("approve", "decline", "lapse")
 
 
-class Rooms(Office):
+class Rooms(LargeOffice):
     """An office in which A0 and A1 are rooms, unless `kind` is "desk". Staff has an hour to answer a request."""
 
     def __init__(self, kind="room", **policy):
         super().__init__(2)
         for seat in ("A0", "A1") if kind == "room" else ():
             details = SeatDetails("hq", seat, seat, kind="room", capacity=4)
-            self.ok(PutSeat(self.state.spaces.by_id["hq"].revision, False, details, KEEP), "root")
+            self.ok(PutSeat(self.state.spaces.by_id["hq"].revision, False, details, NO_CONSENT), "root")
         limits = Policy(approval_minutes=60, **policy)
         assert self.set_rules(SpaceRules("hq", **{"room_policy" if kind == "room" else "policy": limits})).ok
 
@@ -88,7 +90,7 @@ def test_move_request_also_holds_approved_time_outside_requested_range():
 
 
 def test_occupying_taken_time_or_unknown_seat_is_rejected():
-    state = Office(1).state
+    state = LargeOffice(1).state
     place = Alternative("hq", "A0", TODAY * CELLS_PER_DAY, TODAY * CELLS_PER_DAY + 1)
     assert held_places.occupy(state, (place,))
     assert not held_places.occupy(state, (place,))
@@ -122,7 +124,7 @@ def test_pending_move_holds_both_times_and_staff_decision_frees_one(target, answ
 
 
 def test_changing_time_held_by_booking_invalidates_cached_views_of_that_day():
-    state = Office(1).state
+    state = LargeOffice(1).state
     places = (Alternative("hq", "A0", TODAY * CELLS_PER_DAY, TODAY * CELLS_PER_DAY + 1),)
     for change in (held_places.occupy, held_places.vacate):
         state.changes.index += 1
@@ -341,7 +343,7 @@ def test_declined_move_notifies_owner_if_original_time_was_closed(closed):
     closing = ((start, start + HOUR),)
     rooms.ok(
         ReviseSpace(
-            "hq", space.revision, "HQ", space.timezone, 60, SpaceRules("hq"), closing, MAX_CELL, KEEP
+            "hq", space.revision, "HQ", space.timezone, 60, SpaceRules("hq"), closing, MAX_CELL, NO_CONSENT
         ),
         "root",
     )
@@ -366,7 +368,7 @@ def mark(state, places, closing):
 
 
 def test_closure_flags_only_pending_moves_whose_original_time_it_closes():
-    state = Office(1).state
+    state = LargeOffice(1).state
     places = [("ann", Alternative("hq", "A0", 2, 5)), ("bob", Alternative("loft", "A0", 2, 5))]
     for bounds in (bounds for count in (0, 2, 4) for bounds in combinations(range(8), count)):
         closing = list(zip(bounds[::2], bounds[1::2], strict=True))
@@ -391,4 +393,4 @@ def test_closure_with_too_many_pending_moves_to_check_skips_users_who_have_most(
     monkeypatch.setattr(closures, "MAX_PENDING_CHANGES_EXAMINED", 3)
     places = [(user, Alternative("hq", "A0", 2, 5)) for user in users]
     work = ranked + len(marked) * closures.PLACE_WORK
-    assert mark(Office(1, version).state, places, [(0, 9)]) == (list(marked), work)
+    assert mark(LargeOffice(1, version).state, places, [(0, 9)]) == (list(marked), work)

@@ -18,7 +18,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, OPEN_CELL, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.small_limits import limited
-from tests.statemachine.support.series import WEEK, give_up, plan, shift
+from tests.statemachine.support.bookings import WEEK, book_series, cancel_series, move_series
 
 
 def take_week(world: World, week: int) -> None:
@@ -28,7 +28,7 @@ def take_week(world: World, week: int) -> None:
 
 def test_series_books_all_dates() -> None:
     world = World()
-    outcome = plan(world)
+    outcome = book_series(world)
     assert outcome.ok
     assert isinstance(outcome.result, SeriesResult)
     assert [item.code for item in outcome.result.items] == ["ok"] * 4
@@ -46,7 +46,7 @@ def test_all_or_nothing_series_with_taken_date_books_nothing() -> None:
     world = World()
     take_week(world, 2)
     before = table_checksums(world.state)
-    outcome = plan(world)
+    outcome = book_series(world)
     assert outcome.code == "seat-taken"
     assert isinstance(outcome.result, BasketResult)
     assert [item.code for item in outcome.result.items] == ["ok", "ok", "seat-taken", "ok"]
@@ -57,7 +57,7 @@ def test_all_or_nothing_series_with_taken_date_books_nothing() -> None:
 def test_partial_series_books_only_free_dates() -> None:
     world = World()
     take_week(world, 2)
-    outcome = plan(world, whole=False)
+    outcome = book_series(world, whole=False)
     assert outcome.ok
     assert isinstance(outcome.result, SeriesResult)
     assert [item.code for item in outcome.result.items] == ["ok", "ok", "seat-taken", "ok"]
@@ -71,22 +71,22 @@ def test_partial_series_without_free_date_is_refused() -> None:
     world = World()
     take_week(world, 0)
     take_week(world, 1)
-    outcome = plan(world, 2, whole=False)
+    outcome = book_series(world, 2, whole=False)
     assert outcome.code == "seat-taken"
     assert not world.state.bookings.series
 
 
 def test_cancel_series_cancels_dates_from_given_booking_on() -> None:
     world = World()
-    plan(world)
+    book_series(world)
     world.cancel("s1-1")
-    outcome = give_up(world, start="s1-2")
+    outcome = cancel_series(world, start="s1-2")
     assert outcome.ok
     assert isinstance(outcome.result, BasketResult)
     assert [item.booking.id for item in outcome.result.items if item.booking] == ["s1-2", "s1-3"]
     assert world.state.bookings.by_id["s1-0"].status == "confirmed"
     assert world.state.history_of(world.state.bookings.by_id["s1-3"])[-1].reason == "moving away"
-    again = give_up(world, start="s1-2")
+    again = cancel_series(world, start="s1-2")
     assert again.ok
     assert isinstance(again.result, BasketResult)
     assert not again.result.items
@@ -95,28 +95,28 @@ def test_cancel_series_cancels_dates_from_given_booking_on() -> None:
 
 def test_cancel_series_keeps_dates_that_have_begun() -> None:
     world = World()
-    plan(world)
+    book_series(world)
     world.now_ms += 8 * DAY_MS
-    outcome = give_up(world)
+    outcome = cancel_series(world)
     assert isinstance(outcome.result, BasketResult)
     assert [item.booking.id for item in outcome.result.items if item.booking] == ["s1-2", "s1-3"]
 
 
 def test_only_owner_or_admin_can_cancel_series() -> None:
     world = World()
-    plan(world)
-    assert give_up(world, user="bob").code == "series-not-found"
-    assert give_up(world, "none").code == "series-not-found"
-    assert give_up(world, start="none").code == "booking-not-found"
-    assert give_up(world, user="root").ok
+    book_series(world)
+    assert cancel_series(world, user="bob").code == "series-not-found"
+    assert cancel_series(world, "none").code == "series-not-found"
+    assert cancel_series(world, start="none").code == "booking-not-found"
+    assert cancel_series(world, user="root").ok
 
 
 def test_empty_oversized_and_duplicate_series_are_refused() -> None:
     world = World()
-    assert plan(world, 0).code == "malformed"
-    assert plan(world, MAX_SERIES_BOOKINGS + 1).code == "malformed"
-    assert plan(world, 1).ok
-    assert plan(world, 1).code == "duplicate-id"
+    assert book_series(world, 0).code == "malformed"
+    assert book_series(world, MAX_SERIES_BOOKINGS + 1).code == "malformed"
+    assert book_series(world, 1).ok
+    assert book_series(world, 1).code == "duplicate-id"
 
 
 # --- Changing several bookings at once ------------------------------------------------------------------------
@@ -124,9 +124,9 @@ def test_empty_oversized_and_duplicate_series_are_refused() -> None:
 
 def test_series_move_skips_dates_whose_target_is_taken() -> None:
     world = World()
-    assert plan(world).ok
+    assert book_series(world).ok
     assert world.book("other", "A2", FREE_CELL + WEEK, grid=world.grid((OPEN_CELL + WEEK, 14)), user="bob").ok
-    outcome = shift(world)
+    outcome = move_series(world)
     assert isinstance(outcome.result, BasketResult)
     assert [each.code for each in outcome.result.items] == ["ok", "seat-taken", "ok", "ok"]
     assert outcome.result.items[1].alternatives
@@ -134,25 +134,25 @@ def test_series_move_skips_dates_whose_target_is_taken() -> None:
         world.state.bookings.by_id[each].seat_id for each in world.state.bookings.series["s1"].booking_ids
     ]
     assert seats == ["A2", "A1", "A2", "A2"]
-    assert shift(world, "A1", hours=1).ok
+    assert move_series(world, "A1", hours=1).ok
     assert not complaints(world.state)
-    assert shift(world, "A1", hours=0).position == 0, "they are there already"
+    assert move_series(world, "A1", hours=0).position == 0, "they are there already"
 
 
 def test_series_move_is_refused_if_every_target_is_taken() -> None:
     world = World()
-    assert plan(world, 2).ok
+    assert book_series(world, 2).ok
     for week in range(2):
         grid = world.grid((OPEN_CELL + week * WEEK, 14))
         assert world.book(f"o{week}", "A2", FREE_CELL + week * WEEK, grid=grid, user="bob").ok
     before = table_checksums(world.state)["bookings"]
-    assert shift(world, weeks=2).code == "seat-taken"
+    assert move_series(world, weeks=2).code == "seat-taken"
     assert table_checksums(world.state)["bookings"] == before
 
 
 def test_series_move_with_stale_revision_or_foreign_booking_is_refused() -> None:
     world = World()
-    assert plan(world).ok
+    assert book_series(world).ok
     older = [MoveBooking("1.0", world.booking(f"s1-{week}", "A2")) for week in range(2)]
     assert world.do(MoveSeries("s1", tuple(older)), session="s-ann").code == "booking-changed"
     assert world.do(MoveSeries("s1", tuple(older)), session="s-bob").code == "series-not-found"
@@ -169,7 +169,7 @@ def leave(world: World, first: int, last: int, space: str = "hq") -> Outcome:
 def test_cancelling_date_range_cancels_all_bookings_that_start_in_it() -> None:
     """Series dates and single bookings are cancelled, and waitlist entries are removed so that the absent user is not promoted."""
     world = World()
-    assert plan(world).ok
+    assert book_series(world).ok
     world.booked("alone", "A2", FREE_CELL + HOUR)
     world.booked("bobs", "A3", FREE_CELL, user="bob")
     want = world.booking("later", "A3")
@@ -190,7 +190,7 @@ def test_cancelling_date_range_cancels_all_bookings_that_start_in_it() -> None:
 def test_cancelling_date_range_keeps_bookings_past_cancellation_cutoff() -> None:
     world = World()
     assert world.set_rules(SpaceRules("hq", policy=Policy(cancel_cutoff_minutes=180))).ok
-    assert plan(world, 2).ok
+    assert book_series(world, 2).ok
     outcome = leave(world, 0, FREE_CELL + WEEK + 1)
     assert isinstance(outcome.result, BasketResult)
     assert [each.code for each in outcome.result.items] == ["too-late-to-cancel", "ok"]
@@ -202,6 +202,6 @@ def test_cancelling_date_range_rejects_invalid_or_oversized_request() -> None:
     for ranges, reason in ((twice, ""), ((("hq", 2, 2),), ""), ((("hq", 1, 2),), "x" * 201)):
         assert world.do(GiveUpDays(ranges, reason), session="s-ann").code == "malformed"
     with limited({"deskraft.statemachine.limits.MAX_GIVEN_UP": 1}):
-        assert plan(world, 2).ok
+        assert book_series(world, 2).ok
         outcome = leave(world, 0, FREE_CELL + WEEK + 1)
         assert (outcome.code, outcome.result) == ("too-many-affected", Limit(1))

@@ -17,7 +17,7 @@ from deskraft.statemachine.accounts.users.model import NO_PASSWORD, ResetPasswor
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.sso import CORP
+from tests.statemachine.support.accounts import CORP
 
 BOT = AddServiceAccount("bot", "bot", "bot", "admin", "")
 OTHER = AddServiceAccount("other", "other", "other", "user", "")

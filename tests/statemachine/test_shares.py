@@ -42,13 +42,12 @@ from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, MONTH_MS, World
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import limited
-from tests.statemachine.support.access_tokens import make as make_token
-from tests.statemachine.support.groups import change
+from tests.statemachine.support.accounts import CORP, SEALED, make_token
+from tests.statemachine.support.bookings import join_waitlist
+from tests.statemachine.support.meetings import ONLY_VERA, WITH_SHARES, MeetingOffice
 from tests.statemachine.support.outbox import HOOK, settle, sink_of
-from tests.statemachine.support.passes import TEAM, selling
-from tests.statemachine.support.shares import VERA, WITH_SHARES, Office
-from tests.statemachine.support.sso import CORP, SEALED
-from tests.statemachine.support.waitlist import join
+from tests.statemachine.support.passes import TEAM, world_with_passes
+from tests.statemachine.support.spaces import change_group
 
 BOTH_VERSIONS = pytest.mark.parametrize(("version", "fair"), [(3, False), (WITH_SHARES, True)])
 
@@ -64,18 +63,18 @@ def guests(number: int, prefix: str = "guest") -> tuple[Invitee, ...]:
 @pytest.mark.system
 @pytest.mark.parametrize("cancel", [False, True], ids=["live", "cancelled"])
 def test_organiser_can_use_only_half_of_invitees_meeting_limit(cancel: bool) -> None:
-    office = Office()
-    codes = [office.series("eve", 60, VERA, cancel=cancel).code for _ in range(17)]
+    office = MeetingOffice()
+    codes = [office.series("eve", 60, ONLY_VERA, cancel=cancel).code for _ in range(17)]
     assert codes == ["ok"] * 16 + ["too-many-meetings"]
     assert office.fill("eve") == 40
-    assert office.series("ann", 60, VERA, cancel=False).ok
+    assert office.series("ann", 60, ONLY_VERA, cancel=False).ok
     assert office.meet("eve", (Invitee("bob"),)).ok
     assert differences(office.state) == []
 
 
 @pytest.mark.system
 def test_organiser_can_use_only_share_of_global_attendee_limit() -> None:
-    office = Office()
+    office = MeetingOffice()
     codes = [office.series("eve", 20, guests(100), cancel=True).code for _ in range(12)]
     assert codes == ["ok"] * 11 + ["too-many-meetings"]
     office.fill("eve", guests(100))
@@ -84,17 +83,17 @@ def test_organiser_can_use_only_share_of_global_attendee_limit() -> None:
 
 
 def test_organiser_quota_allows_cancelling_and_rebooking_eight_weekly_series() -> None:
-    office, team = Office(), (*VERA, Invitee("bob"), *guests(10))
+    office, team = MeetingOffice(), (*ONLY_VERA, Invitee("bob"), *guests(10))
     for cancel in [True] * 8 + [False] * 8:
         assert office.series("ann", 52, team, cancel=cancel).ok
 
 
 def test_changing_attendees_counts_against_organisers_quota() -> None:
-    office = Office()
+    office = MeetingOffice()
     with small(MAX_MEETINGS_PER_MEMBER=8):
         assert office.meet("eve", ()).ok
         assert office.fill("eve") == 4
-        command = SetAttendees("m0", Invitations(VERA))
+        command = SetAttendees("m0", Invitations(ONLY_VERA))
         assert office.do(command, session="s-eve").code == "too-many-meetings"
         assert office.do(SetAttendees("m1", Invitations(())), session="s-eve").ok
         assert office.do(command, session="s-eve").ok
@@ -102,7 +101,7 @@ def test_changing_attendees_counts_against_organisers_quota() -> None:
 
 @pytest.mark.parametrize("sizes", [{"MAX_MEETINGS_PER_MEMBER": 8}, {"MAX_ATTENDEES_IN_ALL": 84}], ids=str)
 def test_blocking_organiser_frees_meeting_capacity_they_used(sizes: dict[str, int]) -> None:
-    office = Office(3)
+    office = MeetingOffice(3)
     with small(**sizes):
         assert office.fill("eve") == max(sizes.values()), "version 3 has no shares"
         office.state.version = WITH_SHARES
@@ -118,7 +117,7 @@ def test_blocking_organiser_frees_meeting_capacity_they_used(sizes: dict[str, in
 
 
 def test_erasing_organiser_frees_meeting_capacity_they_used() -> None:
-    office = Office()
+    office = MeetingOffice()
     with small(MAX_MEETINGS_PER_MEMBER=8):
         assert office.fill("eve") == 4
         assert office.do(EraseAccount("hash-eve"), session="s-eve").ok
@@ -132,7 +131,7 @@ def test_erasing_organiser_frees_meeting_capacity_they_used() -> None:
 
 @BOTH_VERSIONS
 def test_moving_large_meeting_does_not_block_mail_of_other_users(version: int, fair: bool) -> None:
-    office = Office(version)
+    office = MeetingOffice(version)
     with small(MAX_CODE_ROWS=60, MAX_RECIPIENTS_PER_DAY=20):
         assert office.meet("eve", guests(100)).ok
         slot = office.free_slot()
@@ -145,32 +144,34 @@ def test_moving_large_meeting_does_not_block_mail_of_other_users(version: int, f
 @BOTH_VERSIONS
 @pytest.mark.parametrize("limit", ["MAX_WAITING_PER_SLOT", "MAX_WAITING_PER_DAY", "MAX_WAITING"])
 def test_blocked_user_is_evicted_from_full_waitlist(limit: str, version: int, fair: bool) -> None:
-    office = Office(version)
+    office = MeetingOffice(version)
     office.booked("taken", "A2", user="root")
     with small(**{limit: 2}):
-        assert join(office, "eve", "A2", user="eve").ok
+        assert join_waitlist(office, "eve", "A2", user="eve").ok
         office.block("eve")
-        assert join(office, "bob", "A2", user="bob").ok
+        assert join_waitlist(office, "bob", "A2", user="bob").ok
         assert list(office.state.waitlist.by_id) == ["eve", "bob"], "kept while there is space"
-        assert join(office, "ann", "A2", user="ann").ok == fair
-        assert join(office, "vera", "A2", user="vera").code == "waitlist-full"
+        assert join_waitlist(office, "ann", "A2", user="ann").ok == fair
+        assert join_waitlist(office, "vera", "A2", user="vera").code == "waitlist-full"
     assert list(office.state.waitlist.by_id) == (["bob", "ann"] if fair else ["eve", "bob"])
     assert differences(office.state) == []
 
 
 def test_a_user_cannot_fill_the_waitlist_of_a_slot() -> None:
-    office = Office()
+    office = MeetingOffice()
     for seat in "A2", "A3", "A4":
         office.booked(seat, seat, slots=10, user="root")
     wishes = [(seat, slots) for seat in ("A2", "A3", "A4") for slots in range(1, 8)]
-    codes = [join(office, f"{seat}-{slots}", seat, slots=slots, user="eve").code for seat, slots in wishes]
+    codes = [
+        join_waitlist(office, f"{seat}-{slots}", seat, slots=slots, user="eve").code for seat, slots in wishes
+    ]
     assert codes == ["ok"] * 20 + ["too-many-waiting"]
-    assert join(office, "ann", "A2").ok
+    assert join_waitlist(office, "ann", "A2").ok
 
 
 @BOTH_VERSIONS
 def test_blocked_follower_is_evicted_at_follower_limit(version: int, fair: bool) -> None:
-    office = Office(version)
+    office = MeetingOffice(version)
     assert office.do(ShowTo("everybody"), session="s-vera").ok
     with small(MAX_FOLLOWERS=2):
         for user in "eve", "bob":
@@ -184,7 +185,7 @@ def test_blocked_follower_is_evicted_at_follower_limit(version: int, fair: bool)
 
 @BOTH_VERSIONS
 def test_dead_letters_of_one_account_evict_only_its_own(version: int, fair: bool) -> None:
-    office = Office(version)
+    office = MeetingOffice(version)
     assert office.do(HOOK, session="s-root").ok
     outcomes = [office.meet(user, ()) for user in ("ann", "eve", "eve", "eve", "eve", "bob")]
     positions = [(outcome.index, outcome.position) for outcome in outcomes]
@@ -205,9 +206,9 @@ def test_dead_letters_of_one_account_evict_only_its_own(version: int, fair: bool
 def test_ledger_lines_of_one_account_do_not_evict_other_lines(
     limit: str, payer: AccountKey, version: int, fair: bool
 ) -> None:
-    world = selling()
+    world = world_with_passes()
     world.state.version = version
-    assert change(world, "ann bob").ok
+    assert change_group(world, "ann bob").ok
     grants = tuple(Adjustment("grant", key, Lot(5)) for key in dict.fromkeys((TEAM, payer)))
     assert world.do(AdjustPasses(grants), session="s-root").ok
     world.booked("bob", "A2", user="bob")
@@ -226,7 +227,7 @@ def test_ledger_lines_of_one_account_do_not_evict_other_lines(
 
 @BOTH_VERSIONS
 def test_many_pending_moves_do_not_hide_a_closure_from_others(version: int, fair: bool) -> None:
-    state, approved = Office(version).state, Alternative("hq", "A2", FREE_CELL, FREE_CELL + HOUR)
+    state, approved = MeetingOffice(version).state, Alternative("hq", "A2", FREE_CELL, FREE_CELL + HOUR)
     for number, user in enumerate(("eve", "eve", "eve", "ann")):
         state.requests.put(OpenRequest(f"{user}{number}", 1, approved=approved))
         state.requests.note_approved(user, f"{user}{number}", approved)
@@ -237,7 +238,7 @@ def test_many_pending_moves_do_not_hide_a_closure_from_others(version: int, fair
 
 
 def test_tokens_are_limited_per_user_and_freed_by_blocking() -> None:
-    office = Office()
+    office = MeetingOffice()
     with small(MAX_TOKENS=3, MAX_TOKENS_PER_USER=2):
         assert [make_token(office, f"eve{number}", "eve").ok for number in range(3)] == [True, True, False]
         assert [make_token(office, f"ann{number}").ok for number in range(2)] == [True, False]
@@ -246,7 +247,7 @@ def test_tokens_are_limited_per_user_and_freed_by_blocking() -> None:
 
 
 def test_sign_up_invitations_are_limited_per_client_network() -> None:
-    office = Office()
+    office = MeetingOffice()
     assert office.do(SetRegistration(RegistrationRule(by_mail=True)), session="s-root").ok
     for number, network in enumerate(["greedy"] * 60 + ["other"]):
         name = f"user{number}"
@@ -280,7 +281,7 @@ def test_stored_bookings_per_user_are_limited(version: int, fair: bool) -> None:
 @pytest.mark.parametrize("whole", [True, False])
 def test_series_scans_users_bookings_only_once(whole: bool) -> None:
     def series_work(others: int) -> int:
-        office = Office()
+        office = MeetingOffice()
         for _ in range(others // 50):
             items = tuple(replace(office.free_slot(), seat_id="A2") for _ in range(50))
             assert office.do(BookSeries(items[0].booking_id, "", True, items), session="s-eve").ok
@@ -293,7 +294,7 @@ def test_series_scans_users_bookings_only_once(whole: bool) -> None:
 
 def test_cached_live_booking_count_is_refreshed_after_cancellation() -> None:
     """This happens when a command frees a seat and then promotes a waitlist entry of the same user."""
-    office = Office()
+    office = MeetingOffice()
     assert office.set_rules(SpaceRules("hq", policy=Policy(live_bookings=1))).ok
     office.booked("b1", "A2")
     context, request = ApplyContext(0, office.now_ms), Request("ann", office.booking("b2", "A3"))
@@ -304,14 +305,14 @@ def test_cached_live_booking_count_is_refreshed_after_cancellation() -> None:
 
 @BOTH_VERSIONS
 def test_one_user_cannot_exhaust_confirmation_codes_of_mailbox(version: int, fair: bool) -> None:
-    office, command = Office(version), SetNotifications("ann@example.org", "en", (), 0)
+    office, command = MeetingOffice(version), SetNotifications("ann@example.org", "en", (), 0)
     codes = [office.do(command, session="s-eve").code for _ in range(6)]
     assert codes == ["ok"] * 5 + ["too-many-addresses"]
     assert [office.do(command, session="s-ann").ok for _ in range(3)] == [fair, fair, False]
 
 
 def test_invitations_to_guest_address_are_limited_per_organiser() -> None:
-    office = Office()
+    office = MeetingOffice()
     outcome = office.meet("eve", ())
     context = ApplyContext(office.state.index + 1, office.now_ms)
     allowed = [
@@ -323,7 +324,7 @@ def test_invitations_to_guest_address_are_limited_per_organiser() -> None:
 
 @BOTH_VERSIONS
 def test_one_user_cannot_evict_sso_replay_records_of_others(version: int, fair: bool) -> None:
-    office, flows = Office(version), (f"flow{number}" for number in count())
+    office, flows = MeetingOffice(version), (f"flow{number}" for number in count())
     assert office.do(PutProvider(replace(CORP, secret=SEALED)), session="s-root").ok
 
     def sign_on(subject: str, flow: str) -> bool:
@@ -340,7 +341,7 @@ def test_one_user_cannot_evict_sso_replay_records_of_others(version: int, fair: 
 
 @BOTH_VERSIONS
 def test_changing_reminder_time_reschedules_limited_number_of_bookings(version: int, fair: bool) -> None:
-    office = Office(version)
+    office = MeetingOffice(version)
     for seat in "A2", "A3", "A4":
         office.booked(seat, seat)
     with small(MAX_RESCHEDULED_AT_ONCE=2):

@@ -17,7 +17,7 @@ from deskraft.statemachine.state import SnapshotError, State, restore
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, MONTH_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.snapshot import bodies, framed, rows_of
+from tests.statemachine.support.snapshots import frame_bodies, framed, rows_frame
 
 
 @pytest.fixture(scope="module")
@@ -147,7 +147,7 @@ def test_truncated_or_extended_snapshot_is_rejected(written: bytes) -> None:
 
 
 def test_snapshot_rebuilt_from_its_frame_bodies_restores_same_state(written: bytes, world: World) -> None:
-    assert restore(framed(bodies(written))).checksum() == world.state.checksum()
+    assert restore(framed(frame_bodies(written))).checksum() == world.state.checksum()
 
 
 @pytest.mark.parametrize(
@@ -165,14 +165,14 @@ def test_snapshot_rebuilt_from_its_frame_bodies_restores_same_state(written: byt
 def test_snapshot_with_wrong_header_is_rejected(
     written: bytes, change: dict[str, object], complaint: str
 ) -> None:
-    head, *rest = bodies(written)
+    head, *rest = frame_bodies(written)
     header = msgspec.msgpack.decode(head, type=Header)
     with pytest.raises(SnapshotError, match=complaint):
         restore(framed([msgspec.msgpack.encode(msgspec.structs.replace(header, **change)), *rest]))
 
 
 def test_snapshot_with_wrong_trailer_is_rejected(written: bytes) -> None:
-    *rest, tail = bodies(written)
+    *rest, tail = frame_bodies(written)
     trailer = msgspec.msgpack.decode(tail, type=Trailer)
     for wrong in (Trailer(trailer.frames + 1, trailer.checksum), Trailer(trailer.frames, bytes(16))):
         with pytest.raises(SnapshotError):
@@ -181,7 +181,7 @@ def test_snapshot_with_wrong_trailer_is_rejected(written: bytes) -> None:
 
 def test_snapshot_with_invalid_rows_is_rejected(written: bytes, world: World) -> None:
     """Duplicate rows, rows with a missing parent and overlapping bookings are each rejected with a specific error."""
-    chunks = bodies(written)
+    chunks = frame_bodies(written)
     for at, table, complaint in (
         (1, "spaces", "duplicate space"),
         (2, "users", "duplicate user"),
@@ -190,7 +190,7 @@ def test_snapshot_with_invalid_rows_is_rejected(written: bytes, world: World) ->
         (5, "outcomes", "duplicate idempotency key"),
     ):
         rows = TABLES[table].decode(msgspec.msgpack.decode(chunks[at], type=Rows).rows)
-        twice = rows_of(table, [*rows, rows[0]])
+        twice = rows_frame(table, [*rows, rows[0]])
         with pytest.raises(SnapshotError, match=complaint):
             restore(framed([*chunks[:at], twice, *chunks[at + 1 :]]))
     with pytest.raises(SnapshotError, match="session for an unknown user"):
@@ -208,6 +208,6 @@ def test_snapshot_with_invalid_rows_is_rejected(written: bytes, world: World) ->
         ({"id": "x", "user_id": "nobody"}, "for an unknown user"),
     ):
         wrong = msgspec.structs.replace(live, **change)
-        extra = rows_of("bookings", [*world.state.bookings.by_id.values(), wrong])
+        extra = rows_frame("bookings", [*world.state.bookings.by_id.values(), wrong])
         with pytest.raises(SnapshotError, match=complaint):
             restore(framed([*chunks[:4], extra, *chunks[5:]]))

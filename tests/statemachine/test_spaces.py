@@ -37,7 +37,7 @@ from deskraft.statemachine.spaces.spaces.rules import without
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, new_space
 from scripts.tools.model.checker import complaints
-from tests.statemachine.support.spaces import ATTIC, NOTHING, Premises, affected
+from tests.statemachine.support.spaces import ATTIC, NO_CONSENT, Premises, affected
 
 
 @pytest.fixture
@@ -68,7 +68,7 @@ def test_only_admin_can_change_spaces_and_seats(world: Premises) -> None:
     commands: list[Command] = [
         CreateSpace(ATTIC),
         world.revision(name="Ours"),
-        PutSeat(world.state.spaces.by_id["hq"].revision, False, details, NOTHING),
+        PutSeat(world.state.spaces.by_id["hq"].revision, False, details, NO_CONSENT),
     ]
     for command in commands:
         assert world.admin(command, user="ann").code == "forbidden"
@@ -278,10 +278,10 @@ def test_rules_and_details_survive_a_snapshot(world: Premises) -> None:
 
 
 def test_snapshot_with_invalid_space_or_seat_rows_is_rejected(world: Premises) -> None:
-    from tests.statemachine.support.snapshot import bodies, framed, rows_of
+    from tests.statemachine.support.snapshots import frame_bodies, framed, rows_frame
 
     assert world.revise(name="Other").ok
-    chunks = bodies(b"".join(world.state.freeze().chunks()))
+    chunks = frame_bodies(b"".join(world.state.freeze().chunks()))
     for table, rows, complaint in (
         ("space_rules", [SpaceRules("hq")] * 2, "duplicate space rules"),
         ("space_rules", [SpaceRules("none")], "rules for an unknown space"),
@@ -291,7 +291,7 @@ def test_snapshot_with_invalid_space_or_seat_rows_is_rejected(world: Premises) -
         ("seat_details", [SeatDetails("hq", "A1", "A1", retired=True)], "details for an unknown seat"),
     ):
         with pytest.raises(SnapshotError, match=complaint):
-            restore(framed([*chunks[:2], rows_of(table, rows), *chunks[3:]]))
+            restore(framed([*chunks[:2], rows_frame(table, rows), *chunks[3:]]))
 
 
 def test_opening_hours_come_from_special_days_then_weekday_then_default() -> None:

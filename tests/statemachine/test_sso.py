@@ -28,7 +28,7 @@ from deskraft.statemachine.state import SnapshotError, restore
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.sso import CORP, SEALED
+from tests.statemachine.support.accounts import CORP, SEALED
 
 
 def any_command(world: World, rng: Random, name: str) -> Command:

@@ -21,20 +21,21 @@ from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules
 from scripts.tools.model.builders import HOUR
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.charging import Market
-from tests.statemachine.support.decision import TEN, Office
-from tests.statemachine.support.undo import restore, send, upgraded
+from tests.statemachine.support.bookings import restore_booking
+from tests.statemachine.support.offices import TEN, StaffedOffice
+from tests.statemachine.support.passes import Market
+from tests.statemachine.support.worlds import send_for_code, upgraded
 
 LATER = TEN + 2 * CELLS_PER_DAY
 ANNS_DAYS = AccountKey("ann", "", "day")
 
 
 def book_as_exception(office, *place):
-    assert send(office, BookFor("ann", "", "", office.booking(*place))) == "ok"
+    assert send_for_code(office, BookFor("ann", "", "", office.booking(*place))) == "ok"
 
 
 def grant(office, lot):
-    assert send(office, AdjustPasses((Adjustment("grant", ANNS_DAYS, lot),))) == "ok"
+    assert send_for_code(office, AdjustPasses((Adjustment("grant", ANNS_DAYS, lot),))) == "ok"
 
 
 def holdings(office):
@@ -51,7 +52,7 @@ def holdings(office):
 
 @pytest.mark.parametrize("name", Policy.__struct_fields__)
 def test_bookings_return_under_the_strictest_value_of_every_policy(name):
-    office = upgraded(Office())
+    office = upgraded(StaffedOffice())
     office.booked("b1", "A1", LATER)
     office.booked("b2", "A2", LATER)
     is_switch = isinstance(getattr(Policy(), name), bool)
@@ -59,9 +60,11 @@ def test_bookings_return_under_the_strictest_value_of_every_policy(name):
         office.limit(**{name: value})
         before = holdings(office)
         user = "bob" if name == "cancel_cutoff_minutes" else "ann"
-        assert [send(office, CancelBooking(booking_id), user) for booking_id in ("b1", "b2")] == ["ok"] * 2
+        assert [send_for_code(office, CancelBooking(booking_id), user) for booking_id in ("b1", "b2")] == [
+            "ok"
+        ] * 2
         office.now_ms += EXACT_UNDO_MS - 1_000
-        assert [restore(office, booking_id, user) for booking_id in ("b1", "b2")] == ["ok"] * 2
+        assert [restore_booking(office, booking_id, user) for booking_id in ("b1", "b2")] == ["ok"] * 2
         assert holdings(office) == before
 
 
@@ -100,14 +103,16 @@ class StrictMarket(Market):
         before = holdings(self)
         user = self.rng.choice(("ann", "ann", "bob"))
         chosen = self.rng.sample(live, min(len(live), 3))
-        cancelled = [booking for booking in chosen if send(self, CancelBooking(booking.id), user) == "ok"]
+        cancelled = [
+            booking for booking in chosen if send_for_code(self, CancelBooking(booking.id), user) == "ok"
+        ]
         self.rng.shuffle(cancelled)
         for booking in cancelled:
             record = self.state.undo.records[booking.id]
             reached[booking.status] += 1
             reached["pending change"] += len(record.places) > 1
             reached["refund"] += bool(record.refunds)
-            assert restore(self, booking.id, user) == "ok"
+            assert restore_booking(self, booking.id, user) == "ok"
         assert holdings(self) == before
         assert violations(self.state) == []
 
@@ -144,49 +149,49 @@ def test_cancelling_and_undoing_changes_nothing_after_random_commands(seeds):
     ],
 )
 def test_limit_that_was_used_since_prevents_the_undo_of_either_booking(limits, code):
-    office = upgraded(Office(**limits))
+    office = upgraded(StaffedOffice(**limits))
     office.booked("b1", "A1")
     assert office.cancel("b1").ok
     office.booked("b2", "A2")
-    assert restore(office, "b1") == code
+    assert restore_booking(office, "b1") == code
     assert differences(office.state) == []
     assert office.cancel("b2").ok
-    assert restore(office, "b1") == "ok"
-    assert restore(office, "b2") == code
+    assert restore_booking(office, "b1") == "ok"
+    assert restore_booking(office, "b2") == code
 
 
 def test_exception_survives_a_booking_on_another_day_but_not_its_move_to_that_day():
-    office = upgraded(Office(daily_minutes=60))
+    office = upgraded(StaffedOffice(daily_minutes=60))
     book_as_exception(office, "long", "A2", LATER, 3)
     assert office.cancel("long").ok
     office.booked("b1")
-    assert restore(office, "long") == "ok"
+    assert restore_booking(office, "long") == "ok"
     assert office.cancel("long").ok
     assert office.move(LATER, 1).ok
-    assert restore(office, "long") == "too-long"
+    assert restore_booking(office, "long") == "too-long"
 
 
 @pytest.mark.parametrize(
     ("change", "code"),
     [
-        (lambda office: send(office, office.booking("other", "A1", TEN), "bob"), "seat-taken"),
-        (lambda office: send(office, office.booking("other", "A1", TEN + HOUR), "bob"), "room-gap"),
-        (lambda office: send(office, SetLimits("ann", (), (TEN, LATER))), "barred"),
-        (lambda office: send(office, ChangeGroup("team", (), ("ann",))), "reserved"),
+        (lambda office: send_for_code(office, office.booking("other", "A1", TEN), "bob"), "seat-taken"),
+        (lambda office: send_for_code(office, office.booking("other", "A1", TEN + HOUR), "bob"), "room-gap"),
+        (lambda office: send_for_code(office, SetLimits("ann", (), (TEN, LATER))), "barred"),
+        (lambda office: send_for_code(office, ChangeGroup("team", (), ("ann",))), "reserved"),
         (lambda office: put_room(office, Outage(TEN, LATER, "")), "out-of-service"),
     ],
 )
 def test_change_since_the_cancellation_prevents_the_undo(change, code):
-    office = upgraded(Office())
-    send(office, PutGroup("team", "Team", new=True))
-    send(office, ChangeGroup("team", ("ann",), ()))
+    office = upgraded(StaffedOffice())
+    send_for_code(office, PutGroup("team", "Team", new=True))
+    send_for_code(office, ChangeGroup("team", ("ann",), ()))
     put_room(office)
     assert office.set_rules(SpaceRules("hq", zones=(ZoneRules("loft", ("team",)),), room_gap_minutes=30)).ok
     office.booked()
     assert office.cancel("b1").ok
     change(office)
     before = holdings(office)
-    assert restore(office) == code
+    assert restore_booking(office) == code
     assert holdings(office) == before
 
 
@@ -195,52 +200,52 @@ def put_room(office, *outages):
 
 
 def test_undo_gives_no_new_check_in_deadline():
-    office = upgraded(Office(grace=15))
+    office = upgraded(StaffedOffice(grace=15))
     office.booked()
     office.now_ms = TEN * CELL_MS + 14 * 60_000
     assert office.cancel("b1").ok
     office.now_ms += 2 * 60_000
-    assert restore(office) == "past"
+    assert restore_booking(office) == "past"
 
 
 def test_pass_that_expired_with_its_refund_pays_again():
-    office = upgraded(Office(passes_required=True))
+    office = upgraded(StaffedOffice(passes_required=True))
     grant(office, Lot(1, 740_000, office.now_ms + 60_000))
     office.booked(start=LATER)
     before = holdings(office)
     office.now_ms += 120_000
     assert office.cancel("b1").ok
-    assert restore(office) == "ok"
+    assert restore_booking(office) == "ok"
     assert holdings(office) == before
 
 
 @pytest.mark.parametrize("cancelled", [("b2",), ("b2", "b1"), ("b1", "b2")])
 def test_prepaid_day_that_two_bookings_share_is_not_doubled(cancelled):
-    office = upgraded(Office(passes_required=True))
+    office = upgraded(StaffedOffice(passes_required=True))
     rows = (
         BookFor("ann", "", "", office.booking("b1", "A1")),
         BookFor("ann", "", "", office.booking("b2", "A2")),
     )
-    assert send(office, ImportBookings(rows, paid=True)) == "ok"
+    assert send_for_code(office, ImportBookings(rows, paid=True)) == "ok"
     for booking_id in cancelled:
         assert office.cancel(booking_id).ok
-    assert restore(office, "b1") == "ok"
+    assert restore_booking(office, "b1") == "ok"
     assert office.move(LATER, 1).ok
-    assert restore(office, "b2") == "no-pass"
+    assert restore_booking(office, "b2") == "no-pass"
 
 
 def test_restored_day_of_a_deleted_group_and_a_prepaid_booking_charge_nobody():
-    office = upgraded(Office(passes_required=True))
-    send(office, PutGroup("team", "Team", new=True))
-    send(office, ChangeGroup("team", ("ann",), ()))
-    send(office, AdjustPasses((Adjustment("grant", AccountKey("", "team", "day"), Lot(1)),)))
+    office = upgraded(StaffedOffice(passes_required=True))
+    send_for_code(office, PutGroup("team", "Team", new=True))
+    send_for_code(office, ChangeGroup("team", ("ann",), ()))
+    send_for_code(office, AdjustPasses((Adjustment("grant", AccountKey("", "team", "day"), Lot(1)),)))
     office.booked("b1", "A1")
-    assert send(office, RemoveGroup("team")) == "ok"
+    assert send_for_code(office, RemoveGroup("team")) == "ok"
     grant(office, Lot(1))
     assert office.cancel("b1").ok
-    assert restore(office) == "ok"
+    assert restore_booking(office) == "ok"
     prepaid = BookFor("ann", "", "", office.booking("b2", "A2"))
-    assert send(office, ImportBookings((prepaid,), paid=True)) == "ok"
+    assert send_for_code(office, ImportBookings((prepaid,), paid=True)) == "ok"
     passes = office.state.passes
     assert passes.accounts[ANNS_DAYS].balance == 1
     assert violations(office.state) == []
@@ -253,10 +258,10 @@ def test_restored_day_of_a_deleted_group_and_a_prepaid_booking_charge_nobody():
 
 def test_many_cancellations_evict_only_their_users_own_records(monkeypatch):
     monkeypatch.setattr(store, "MAX_UNDO_RECORDS", 40)
-    office = upgraded(Office())
+    office = upgraded(StaffedOffice())
     for number, user in enumerate(["bob", *["ann"] * 50]):
-        assert send(office, office.booking(f"b{number}"), user) == "ok"
-        assert send(office, CancelBooking(f"b{number}"), user) == "ok"
+        assert send_for_code(office, office.booking(f"b{number}"), user) == "ok"
+        assert send_for_code(office, CancelBooking(f"b{number}"), user) == "ok"
     assert list(office.state.undo.records) == ["b0", "b49", "b50"]
     office.now_ms += EXACT_UNDO_MS
     office.batch()

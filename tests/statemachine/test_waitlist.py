@@ -39,7 +39,7 @@ from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.search_length import examples
-from tests.statemachine.support.waitlist import join, status, waiting
+from tests.statemachine.support.bookings import join_waitlist, waitlist_entry, waitlist_status
 
 
 def rested(world: World) -> None:
@@ -54,7 +54,7 @@ def rested(world: World) -> None:
 def test_cancellation_gives_seat_to_waitlisted_user_in_same_log_entry() -> None:
     world = World()
     world.booked("b1", user="bob")
-    waiter = waiting(join(world, "w1"))
+    waiter = waitlist_entry(join_waitlist(world, "w1"))
     assert waiter.status == "waiting"
     assert [type(event) for _, event in world.applied.events] == [WaitingBegun]
     rested(world)
@@ -64,7 +64,7 @@ def test_cancellation_gives_seat_to_waitlisted_user_in_same_log_entry() -> None:
     assert kinds == [BookingCancelled, SeatBooked, WaiterPromoted]
     booking = world.state.bookings.by_id["b-w1"]
     assert (booking.user_id, booking.seat_id, booking.revision) == ("ann", "A1", f"{outcome.index}.1")
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
     assert [step.kind for step in world.state.history_of(booking)] == ["promoted"]
     assert world.book("b3", user="bob").code == "seat-taken", "there was no gap"
     rested(world)
@@ -74,13 +74,13 @@ def test_newly_waitlisted_user_cannot_overtake_earlier_user_who_became_eligible(
     """The seat stays free while the first waiter is blocked. Once unblocked, she gets it ahead of a user who joins later."""
     world = World()
     world.booked("b1", user="bob")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     assert world.do(SetBlocked("ann", blocked=True), session="s-root").ok
     world.cancel("b1", user="bob")
-    assert status(world) == "waiting"
+    assert waitlist_status(world) == "waiting"
     assert world.do(SetBlocked("ann", blocked=False), session="s-root").ok
-    assert waiting(join(world, "w2", user="bob")).status == "waiting"
-    assert status(world) == "promoted"
+    assert waitlist_entry(join_waitlist(world, "w2", user="bob")).status == "waiting"
+    assert waitlist_status(world) == "promoted"
     assert world.state.bookings.by_id["b-w1"].user_id == "ann"
     rested(world)
 
@@ -89,11 +89,11 @@ def test_joining_waitlist_again_can_fulfil_users_earlier_request_for_longer_time
     """The new waitlist entry is removed in the log entry that creates it, and the result is the promoted older entry."""
     world = World()
     world.booked("b1", user="bob")
-    join(world, "w1", slots=2)
+    join_waitlist(world, "w1", slots=2)
     world.state.spaces.put_rules(SpaceRules("hq", policy=Policy(longest_minutes=60)))
     world.cancel("b1", user="bob")
     world.state.spaces.put_rules(SpaceRules("hq"))
-    got = waiting(join(world, "w2"))
+    got = waitlist_entry(join_waitlist(world, "w2"))
     assert (got.id, got.status) == ("w1", "promoted")
     assert list(world.state.waitlist.by_id) == ["w1"]
     rested(world)
@@ -103,8 +103,8 @@ def test_joining_waitlist_again_can_fulfil_users_earlier_request_for_longer_time
 def test_cannot_join_waitlist_for_time_already_booked(seat: str) -> None:
     world = World()
     world.booked("b1", user="ann")
-    assert join(world, "w1", seat=seat).code == "booked-already"
-    assert join(world, "w2", seat=seat, slots=2).ok, "a longer time is another place"
+    assert join_waitlist(world, "w1", seat=seat).code == "booked-already"
+    assert join_waitlist(world, "w2", seat=seat, slots=2).ok, "a longer time is another place"
 
 
 def test_booking_the_awaited_slot_removes_waitlist_entry() -> None:
@@ -112,14 +112,14 @@ def test_booking_the_awaited_slot_removes_waitlist_entry() -> None:
     world = World()
     world.booked("b1", user="root")
     world.booked("b0", "A2", user="ann")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     world.state.spaces.put_rules(SpaceRules("hq", policy=Policy(one_seat_at_a_time=True)))
     world.cancel("b1", user="root")  # Ann is skipped, because she has A2 at that time.
     world.state.spaces.put_rules(SpaceRules("hq"))
     outcome = world.book("b2", user="ann")
     assert outcome.ok and isinstance(world.applied.events[outcome.position][1], SeatBooked)
     assert "w1" not in world.state.waitlist.by_id
-    join(world, "w2", user="bob")
+    join_waitlist(world, "w2", user="bob")
     world.cancel("b2", user="ann")
     assert world.state.bookings.by_id["b-w2"].user_id == "bob"
     rested(world)
@@ -129,22 +129,22 @@ def test_waitlisted_user_gets_seat_when_account_is_unblocked_or_limit_frees_up()
     """The obstacles are a blocked account and another booking that counts against a limit."""
     world = World()
     world.booked("b1", user="bob")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     assert world.do(SetBlocked("ann", blocked=True), session="s-root").ok
     world.cancel("b1", user="bob")
-    assert status(world) == "waiting"
+    assert waitlist_status(world) == "waiting"
     assert world.do(SetBlocked("ann", blocked=False), session="s-root").ok
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
 
     world = World()
     world.booked("b1", user="bob")
     world.booked("b2", "A2", user="ann")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     world.state.spaces.put_rules(SpaceRules("hq", policy=Policy(one_seat_at_a_time=True)))
     world.cancel("b1", user="bob")
-    assert status(world) == "waiting", "ann sits on A2 then"
+    assert waitlist_status(world) == "waiting", "ann sits on A2 then"
     world.cancel("b2", user="ann")
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
 
 
 def limited(world: World, **policy: Any) -> None:
@@ -168,13 +168,13 @@ def test_waitlisted_user_gets_seat_when_own_bookings_end_and_free_quota() -> Non
     for number in range(3):
         world.booked(f"a{number}", "A3", FREE_CELL + HOUR * (number - 1), user="ann")
     world.booked("b1", "A1", FREE_CELL + 5 * HOUR, user="root")
-    join(world, "w1", start=FREE_CELL + 5 * HOUR, user="ann")
-    join(world, "w2", start=FREE_CELL + 5 * HOUR, user="bob")
+    join_waitlist(world, "w1", start=FREE_CELL + 5 * HOUR, user="ann")
+    join_waitlist(world, "w2", start=FREE_CELL + 5 * HOUR, user="bob")
     limited(world, live_bookings=2)
     world.cancel("b1", user="root")
     assert world.state.bookings.by_id["b-w2"].user_id == "bob", "Ann has too many"
     world.cancel("b-w2", user="bob")
-    assert status(world) == "waiting"
+    assert waitlist_status(world) == "waiting"
     until(world, FREE_CELL + HOUR)
     assert [type(event) for _, event in world.applied.events] == [SeatBooked, WaiterPromoted]
     assert world.state.bookings.by_id["b-w1"].user_id == "ann"
@@ -187,8 +187,8 @@ def test_waitlisted_users_eligible_at_same_time_get_seats_in_queue_order() -> No
         world.booked(f"b-{user}", seat, user=user)
     world.booked("b1", "A1", FREE_CELL + 5 * HOUR, user="root")
     # "w2" joins first, so queue order differs from id order.
-    join(world, "w2", start=FREE_CELL + 5 * HOUR, user="bob")
-    join(world, "w1", start=FREE_CELL + 5 * HOUR, user="ann")
+    join_waitlist(world, "w2", start=FREE_CELL + 5 * HOUR, user="bob")
+    join_waitlist(world, "w1", start=FREE_CELL + 5 * HOUR, user="ann")
     limited(world, live_bookings=1)
     world.cancel("b1", user="root")
     until(world, FREE_CELL + HOUR)
@@ -203,11 +203,11 @@ def test_waitlisted_user_gets_seat_when_day_comes_within_advance_booking_limit()
     grid = world.grid((start, 14))
     world.booked("b1", start=start, user="bob", grid=grid)
     want = BookSeat("b-w1", "hq", "A1", start, 1, grid)
-    assert waiting(world.do(JoinWaitlist("w1", want), session="s-ann")).status == "waiting"
+    assert waitlist_entry(world.do(JoinWaitlist("w1", want), session="s-ann")).status == "waiting"
     limited(world, horizon_days=2)
     world.cancel("b1", user="bob")
     until(world, start - 2 * CELLS_PER_DAY)
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
 
 
 def test_releasing_no_show_booking_frees_quota_so_owner_gets_waitlisted_seat() -> None:
@@ -215,12 +215,12 @@ def test_releasing_no_show_booking_frees_quota_so_owner_gets_waitlisted_seat() -
     assert world.do(SetCheckIn("hq", 15), session="s-root").ok
     world.booked("b1", "A2", user="ann")
     world.booked("b2", start=FREE_CELL + 3 * HOUR, user="bob")
-    join(world, "w1", start=FREE_CELL + 3 * HOUR, user="ann")
+    join_waitlist(world, "w1", start=FREE_CELL + 3 * HOUR, user="ann")
     limited(world, daily_bookings=1)
     world.cancel("b2", user="bob")
     until(world, FREE_CELL + 3)
     assert world.state.bookings.by_id["b1"].status == "released"
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
 
 
 @pytest.mark.parametrize(
@@ -230,19 +230,19 @@ def test_waitlist_schedules_no_retry_if_blocking_limit_never_expires(policy: dic
     world = World()
     world.booked("b1", user="bob")
     world.booked("b2", "A2", user="ann")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     limited(world, **policy)
     world.cancel("b1", user="bob")
-    assert status(world) == "waiting"
+    assert waitlist_status(world) == "waiting"
     assert world.state.due_ms == FREE_CELL * CELL_MS, "when its time begins"
 
 
 def test_fulfilled_waitlist_entry_is_deleted_when_its_booking_is_cancelled() -> None:
     world = World()
     world.booked("b1", user="bob")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     world.cancel("b1", user="bob")
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
     world.cancel("b-w1", user="ann")
     assert not world.state.waitlist.by_id
     rested(world)
@@ -251,13 +251,13 @@ def test_fulfilled_waitlist_entry_is_deleted_when_its_booking_is_cancelled() -> 
 def test_waitlisted_users_get_seats_in_queue_order() -> None:
     world = World()
     world.booked("b1", user="root")
-    join(world, "w1", user="ann")
-    join(world, "w2", seat="", user="bob")
-    join(world, "w3", user="bob")
+    join_waitlist(world, "w1", user="ann")
+    join_waitlist(world, "w2", seat="", user="bob")
+    join_waitlist(world, "w3", user="bob")
     places = [waitlist.position_of(world.state, world.state.waitlist.by_id[name]) for name in ("w1", "w3")]
     assert places == [1, 2]
     world.cancel("b1", user="root")
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
     # "w2" accepts any seat, so it got a free seat as soon as it joined.
     assert world.state.waitlist.by_id["w2"].status == "promoted"
     assert waitlist.position_of(world.state, world.state.waitlist.by_id["w3"]) == 1
@@ -272,7 +272,7 @@ def test_user_waitlisted_for_any_seat_gets_first_freed_seat() -> None:
     world = World()
     for number in range(1, 7):
         world.booked(f"b{number}", f"A{number}", user="bob")
-    assert waiting(join(world, "w1", seat="")).status == "waiting"
+    assert waitlist_entry(join_waitlist(world, "w1", seat="")).status == "waiting"
     world.cancel("b4", user="bob")
     assert world.state.bookings.by_id["b-w1"].seat_id == "A4"
 
@@ -281,19 +281,19 @@ def test_waitlisted_user_is_skipped_until_whole_time_range_is_free() -> None:
     world = World()
     world.booked("b1", "A1", FREE_CELL, user="bob")
     world.booked("b2", "A1", FREE_CELL + HOUR, user="bob")
-    join(world, "w1", slots=2)
-    join(world, "w2", user="root")
+    join_waitlist(world, "w1", slots=2)
+    join_waitlist(world, "w2", user="root")
     world.cancel("b1", user="bob")
     assert [world.state.waitlist.by_id[name].status for name in ("w1", "w2")] == ["waiting", "promoted"]
     world.cancel("b2", user="bob")
     world.cancel("b-w2", user="root")
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
 
 
 def test_moving_booking_gives_vacated_seat_to_waitlisted_user() -> None:
     world = World()
     world.booked("b1", user="bob")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     want = world.booking("b1", "A2")
     outcome = world.do(
         MoveBooking(world.state.bookings.by_id["b1"].revision, want), scope="bob", session="s-bob"
@@ -304,15 +304,15 @@ def test_moving_booking_gives_vacated_seat_to_waitlisted_user() -> None:
 
 def test_joining_waitlist_for_free_seat_books_it_at_once() -> None:
     world = World()
-    assert waiting(join(world, "w1")).status == "promoted"
+    assert waitlist_entry(join_waitlist(world, "w1")).status == "promoted"
     assert world.state.bookings.by_id["b-w1"].status == "confirmed"
 
 
 def test_waitlist_entry_expires_once_when_slot_begins() -> None:
     world = World()
     world.booked("b1", user="bob")
-    join(world, "w1")
-    join(world, "w2", user="root")
+    join_waitlist(world, "w1")
+    join_waitlist(world, "w2", user="root")
     begins_ms = FREE_CELL * 300_000
     assert world.state.due_ms == begins_ms
     world.now_ms = begins_ms - 1
@@ -335,7 +335,7 @@ def test_many_expiries_are_spread_over_several_entries(monkeypatch: pytest.Monke
     world = World()
     world.booked("b1", slots=3, user="bob")
     for number, user in enumerate(("ann", "root", "ann", "root", "ann")):
-        join(world, f"w{number}", start=FREE_CELL + HOUR * (number // 2), user=user)
+        join_waitlist(world, f"w{number}", start=FREE_CELL + HOUR * (number // 2), user=user)
     world.now_ms = FREE_CELL * 300_000 + 3 * HOUR_MS
     sizes = []
     while world.state.due_ms is not None:
@@ -347,14 +347,14 @@ def test_many_expiries_are_spread_over_several_entries(monkeypatch: pytest.Monke
 def test_rejoining_waitlist_after_leaving_loses_position() -> None:
     world = World()
     world.booked("b1", user="root")
-    first = waiting(join(world, "w1"))
-    assert waiting(join(world, "w9")) == first, "one place in a line"
-    join(world, "w2", user="bob")
+    first = waitlist_entry(join_waitlist(world, "w1"))
+    assert waitlist_entry(join_waitlist(world, "w9")) == first, "one place in a line"
+    join_waitlist(world, "w2", user="bob")
     leave = world.do(LeaveWaitlist("w1"), session="s-bob")
     assert leave.code == "waiting-not-found"
     assert world.do(LeaveWaitlist("w1"), session="s-ann").ok
     assert world.do(LeaveWaitlist("w1"), session="s-ann").code == "waiting-not-found"
-    assert waiting(join(world, "w3")).status == "waiting"
+    assert waitlist_entry(join_waitlist(world, "w3")).status == "waiting"
     world.cancel("b1", user="root")
     assert world.state.waitlist.by_id["w2"].status == "promoted"
     rested(world)
@@ -362,34 +362,34 @@ def test_rejoining_waitlist_after_leaving_loses_position() -> None:
 
 def test_invalid_waitlist_requests_are_refused() -> None:
     world = World()
-    assert join(world, "").code == "malformed"
-    assert join(world, "w1", seat="Z").code == "unknown-seat"
-    assert join(world, "w1", start=FREE_CELL + 1).code == "off-grid"
-    assert join(world, "w1", start=FREE_CELL - 4 * HOUR).code == "past"
+    assert join_waitlist(world, "").code == "malformed"
+    assert join_waitlist(world, "w1", seat="Z").code == "unknown-seat"
+    assert join_waitlist(world, "w1", start=FREE_CELL + 1).code == "off-grid"
+    assert join_waitlist(world, "w1", start=FREE_CELL - 4 * HOUR).code == "past"
     world.booked("b1", user="bob")
-    waiting(join(world, "w1"))
-    assert join(world, "w1", user="bob").code == "duplicate-id"
+    waitlist_entry(join_waitlist(world, "w1"))
+    assert join_waitlist(world, "w1", user="bob").code == "duplicate-id"
 
 
 def test_waitlist_size_limits_are_enforced(monkeypatch: pytest.MonkeyPatch) -> None:
     world = World()
     world.booked("b1", slots=6, user="root")
     monkeypatch.setattr(waitlist, "MAX_WAITING_PER_USER", 2)
-    assert join(world, "w1").ok
-    assert join(world, "w2", start=FREE_CELL + HOUR).ok
-    assert join(world, "w3", start=FREE_CELL + 2 * HOUR).code == "too-many-waiting"
+    assert join_waitlist(world, "w1").ok
+    assert join_waitlist(world, "w2", start=FREE_CELL + HOUR).ok
+    assert join_waitlist(world, "w3", start=FREE_CELL + 2 * HOUR).code == "too-many-waiting"
     monkeypatch.setattr(waitlist, "MAX_WAITING_PER_USER", limits.MAX_WAITING_PER_USER)
     for name in ("MAX_WAITING_PER_SLOT", "MAX_WAITING_PER_DAY", "MAX_WAITING"):
         with monkeypatch.context() as one:
             one.setattr(waitlist, name, 1)
-            assert join(world, "w4", user="bob").code == "waitlist-full", name
-    assert join(world, "w4", user="bob").ok
+            assert join_waitlist(world, "w4", user="bob").code == "waitlist-full", name
+    assert join_waitlist(world, "w4", user="bob").ok
 
 
 def test_finished_entries_do_not_count_against_waitlist_limit() -> None:
     world = World()
     for number in range(limits.MAX_WAITING_PER_USER + 3):
-        assert waiting(join(world, f"w{number}")).status == "promoted"
+        assert waitlist_entry(join_waitlist(world, f"w{number}")).status == "promoted"
         world.cancel(f"b-w{number}")
     assert len(world.state.waitlist.by_id) <= limits.MAX_WAITING_PER_USER
     rested(world)
@@ -400,7 +400,7 @@ def test_purge_user_removes_all_their_waitlist_entries() -> None:
 
     world = World()
     world.booked("b1", user="bob")
-    join(world, "w1")
+    join_waitlist(world, "w1")
     waitlist.purge_user(world.state, ApplyContext(99, world.now_ms), "ann")
     assert not world.state.waitlist.by_id
     assert not world.state.waitlist.queues
@@ -438,7 +438,7 @@ def test_random_commands_keep_waitlist_invariants(
         if kind == "book":
             world.book(f"b{number}", seat, start, slots, user=user)
         elif kind.startswith("join"):
-            join(world, f"w{number}", "" if kind == "join any" else seat, start, slots, user=user)
+            join_waitlist(world, f"w{number}", "" if kind == "join any" else seat, start, slots, user=user)
         elif kind == "cancel" and live:
             target = live[choice % len(live)]
             world.cancel(target.id, user="root")
@@ -485,7 +485,7 @@ def test_waitlisted_users_get_seats_as_time_frees_their_quota(
             world.booked(f"{user}-{hour}", seat, FREE_CELL + HOUR * hour, user=user)
     world.booked("b", "A1", FREE_CELL + 4 * HOUR, 2, user="root")
     for number, (user, hour) in enumerate(line):
-        join(world, f"w{9 - number}", start=FREE_CELL + HOUR * hour, user=user)
+        join_waitlist(world, f"w{9 - number}", start=FREE_CELL + HOUR * hour, user=user)
     limited(world, live_bookings=most)
     world.cancel("b", user="root")
     for hour in range(6):
@@ -540,12 +540,14 @@ def test_waitlisted_user_gets_only_seat_with_all_required_attributes() -> None:
     equip(world, "A3", "monitor")
     world.booked("b2", "A2", user="bob")
     world.booked("b3", "A3", user="bob")
-    assert waiting(wish(world, "monitor", "window")).status == "waiting", "others are free, without one"
+    assert waitlist_entry(wish(world, "monitor", "window")).status == "waiting", (
+        "others are free, without one"
+    )
     assert world.cancel("b3", user="bob").ok
-    assert status(world) == "waiting", "that one has no window"
+    assert waitlist_status(world) == "waiting", "that one has no window"
     rested(world)
     assert world.cancel("b2", user="bob").ok
-    assert status(world) == "promoted"
+    assert waitlist_status(world) == "promoted"
     assert world.state.bookings.by_id["b-w1"].seat_id == "A2"
     rested(world)
 
@@ -554,7 +556,7 @@ def test_adding_attribute_to_free_seat_gives_seat_to_waitlisted_user() -> None:
     world = World()
     equip(world, "A2", "monitor")
     world.booked("b2", "A2", user="bob")
-    assert waiting(wish(world, "monitor")).status == "waiting"
+    assert waitlist_entry(wish(world, "monitor")).status == "waiting"
     equip(world, "A3", "monitor")
     assert world.state.bookings.by_id["b-w1"].seat_id == "A3"
 
@@ -565,11 +567,11 @@ def test_booking_seat_that_lacks_requested_attribute_keeps_users_waitlist_entry(
     world.booked("b2", "A2", user="bob")
     assert wish(world, "monitor").ok
     world.booked("b4", "A4")
-    assert status(world) == "waiting"
-    assert waiting(wish(world, "monitor", name="w2")).id == "w1", (
+    assert waitlist_status(world) == "waiting"
+    assert waitlist_entry(wish(world, "monitor", name="w2")).id == "w1", (
         "the same wish is the same place in the line"
     )
-    assert waiting(join(world, "w3", "A4", user="bob")).status == "waiting"
+    assert waitlist_entry(join_waitlist(world, "w3", "A4", user="bob")).status == "waiting"
     line = world.state.waitlist.by_id
     assert waitlist.position_of(world.state, line["w3"]) == 1, "who needs a monitor is not before him"
 

@@ -21,7 +21,7 @@ from scripts.tools.benchmarks.worst.office import GENEROUS, REGULAR, SPACE, Offi
 from scripts.tools.benchmarks.worst.registry import ENTRIES
 from scripts.tools.benchmarks.worst.sizes import Size
 from scripts.tools.model.builders import HOUR
-from tests.statemachine.support.decision import Office as OfficeOfVersion3
+from tests.statemachine.support.offices import StaffedOffice
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -128,7 +128,7 @@ def test_work_budget_used_is_independent_of_caches_reads_and_restores():
 
 def test_day_pass_payment_in_rules_version_3_uses_same_work_budget_as_released_code():
     """The work must equal that of release 0.3.0, because it decides which commands get `busy` when that release's logs are replayed."""
-    office = OfficeOfVersion3(passes_required=True)
+    office = StaffedOffice(passes_required=True)
     grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
     assert office.do(AdjustPasses((grant,)), session="s-root").ok
     office.booked()
@@ -136,7 +136,7 @@ def test_day_pass_payment_in_rules_version_3_uses_same_work_budget_as_released_c
 
 
 def test_work_budget_used_for_week_spanning_8_utc_days_is_unchanged_in_rules_version_3():
-    office = OfficeOfVersion3(weekly_minutes=600)
+    office = StaffedOffice(weekly_minutes=600)
     week = tuple(edge - 3 * HOUR for edge in office.grid().week)
     office.booked(grid=replace(office.grid(), week=week))
     assert office.applied.work == 46

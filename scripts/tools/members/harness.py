@@ -6,10 +6,7 @@ Sent messages queue in `wire`. `run` delivers all of them; a test that needs a s
 from __future__ import annotations
 
 import random
-import time
-from collections.abc import Callable, Iterator
-
-import pytest
+from collections.abc import Callable
 
 from deskraft.node.pipeline import Pipeline
 from deskraft.node.raft import engine
@@ -307,11 +304,3 @@ class Table(SteppedCluster[HarnessNode]):
         assert self.execute(leader.node_id, 1, BOOTSTRAP_COMMAND).ok
         assert self.run(2.0, self.agreed)
         return leader
-
-
-@pytest.fixture(autouse=True)
-def real_clock_afterwards() -> Iterator[None]:
-    """Restore the real clock after each test, because the Raft library's clock is global to the process."""
-
-    yield
-    engine.set_clock(time.monotonic)

@@ -138,13 +138,13 @@ SHARES = (
         "icalendar.MAX_EVENTS",
         "In a member's calendar feed, the organiser with the most meetings loses their oldest",
         "Kept",
-        "api/test_meetings.py::test_invitations_do_not_push_own_bookings_out_of_a_feed",
+        "api/booking/rooms/test_meetings.py::test_invitations_do_not_push_own_bookings_out_of_a_feed",
     ),
     Share(
         "approval.MAX_REQUESTS_SHOWN",
         "The latest requests of the member with the most requests are left out",
         "Kept until the requests lapse",
-        "api/test_approval.py::test_one_member_cannot_crowd_others_out_of_request_list",
+        "api/booking/test_approval.py::test_one_member_cannot_crowd_others_out_of_request_list",
     ),
     Share(
         "proposals.MAX_PENDING proposals.MAX_QUEUED proposals.MAX_QUEUED_BYTES",
@@ -156,7 +156,7 @@ SHARES = (
         "hub.MAX_STREAMS",
         "`MAX_STREAMS_PER_USER`; all anonymous readers together get half of the limit",
         "The account's streams are closed",
-        "api/test_limits.py::test_event_streams_per_user_are_limited",
+        "api/core/test_limits.py::test_event_streams_per_user_are_limited",
     ),
     Share(
         "fair_queue.MAX_READS",
@@ -168,13 +168,13 @@ SHARES = (
         "password_hashing.MAX_WAITING",
         "Client addresses take turns, and the address with the most waiting requests is evicted first",
         "The share is freed when the requests end",
-        "api/test_accounts.py::test_hash_flood_from_one_client_does_not_starve_others",
+        "api/accounts/test_accounts.py::test_hash_flood_from_one_client_does_not_starve_others",
     ),
     Share(
         "aiohttp_server.MAX_CONNECTIONS",
         "Half of the limit for one client address, unless it is local or a trusted proxy",
         "Not counted by account",
-        "api/test_limits.py::test_connections_per_address_are_limited",
+        "api/core/test_limits.py::test_connections_per_address_are_limited",
     ),
     Share(
         "MAX_INVITATIONS",

@@ -1,4 +1,4 @@
-"""Two ways to run the booking state machine: with random steps from Hypothesis, or with steps scripted by a test."""
+"""Runs the booking state machine with random steps from Hypothesis, or with steps scripted by a test."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from tests.api.invariants.features import BookingMachine
+from tests.api.invariants.features.room_hours import RoomHours
 from tests.api.invariants.machine import START
 from tests.api.invariants.manual import Wish
 from tests.api.invariants.model import Place, minute_of
@@ -83,3 +84,15 @@ def scripted(version=None):
         yield machine
     finally:
         machine.teardown()
+
+
+def search_room_hours(first_seed, examples, feature=RoomHours):
+    machine = type("RoomHours", (feature,), {"reached": Counter()})
+    options = settings(
+        max_examples=examples,
+        stateful_step_count=30,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    run_state_machine_as_test(seed(first_seed)(machine), settings=options)
+    return machine.reached

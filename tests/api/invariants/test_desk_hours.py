@@ -18,7 +18,7 @@ from scripts.tools.seeds import FIXED_SEED, seed_of_run
 from tests.api.invariants.features.desk_hours import DeskHours, LostDeskHours, MonthlyPlans
 from tests.api.invariants.machine import ViolationError
 from tests.api.invariants.model import DAY
-from tests.api.invariants.support.passes import search_room_hours
+from tests.api.invariants.runs import search_room_hours
 
 SITUATIONS = {
     DeskHours: (

@@ -12,7 +12,7 @@ from deskraft.statemachine.booking.undo import recording, repayment
 from scripts.tools.seeds import FIXED_SEED, seed_of_run
 from tests.api.invariants.features.own_month import OwnMonthDays, OwnMonthPlans
 from tests.api.invariants.machine import ViolationError
-from tests.api.invariants.support.passes import search_room_hours
+from tests.api.invariants.runs import search_room_hours
 
 SITUATIONS = {
     "renewal paid for an advance",

@@ -1,4 +1,4 @@
-"""Shared helpers for the tests of events."""
+"""Reads the event feed, as a stream of server-sent events or page by page."""
 
 from __future__ import annotations
 
@@ -10,13 +10,15 @@ from typing import Any
 from aiohttp import ClientResponse
 from yarl import URL
 
+from deskraft.statemachine.limits import BURST_MS
 from tests.api.conftest import Node
+from tests.api.support.paths import EVENTS
+from tests.api.support.responses import expect_ok
 
-STREAM = "/api/v1/events"
 WAIT_SECONDS = 5.0
 
 
-class Reader:
+class EventReader:
     """A minimal server-sent events parser, following section 9.2.6 of the WHATWG HTML standard."""
 
     def __init__(self, answer: ClientResponse) -> None:
@@ -59,12 +61,12 @@ class Reader:
         return data
 
 
-async def listen(node: Node, token: str | None = None, query: str = "", **headers: str) -> Reader:
-    answer = await node.get(f"{STREAM}{query}", token, **headers)
+async def listen(node: Node, token: str | None = None, query: str = "", **headers: str) -> EventReader:
+    answer = await node.get(f"{EVENTS}{query}", token, **headers)
     assert answer.status == 200, await answer.text()
     assert answer.content_type == "text/event-stream"
     assert answer.headers["Cache-Control"] == "no-store"
-    reader = Reader(answer)
+    reader = EventReader(answer)
     before = reader.last_id
     while not reader.last_id:  # A stream starts by sending its current position as an event id.
         line = (await asyncio.wait_for(answer.content.readline(), WAIT_SECONDS)).decode().rstrip("\n")
@@ -75,9 +77,9 @@ async def listen(node: Node, token: str | None = None, query: str = "", **header
     return reader
 
 
-async def pages(node: Node, token: str | None = None, query: str = "after=0") -> list[Any]:
+async def all_events(node: Node, token: str | None = None, query: str = "after=0") -> list[Any]:
     """Return the items of all pages of the event feed, following the `next` links."""
-    path, items = f"{STREAM}?{query}", []
+    path, items = f"{EVENTS}?{query}", []
     while path:
         answer = await node.get(path, token)
         assert answer.status == 200, await answer.text()
@@ -88,7 +90,15 @@ async def pages(node: Node, token: str | None = None, query: str = "after=0") ->
     return items
 
 
-async def until(holds: Callable[[], bool]) -> None:
+async def wait_until(holds: Callable[[], bool]) -> None:
     async with asyncio.timeout(WAIT_SECONDS):
         while not holds():  # noqa: ASYNC110 - The condition is inside the node, so there is no event to await.
             await asyncio.sleep(0.005)
+
+
+async def batched_events(node: Node, token: str, kind: str) -> list[dict[str, Any]]:
+    """Advance past the notification batching delay, append a log entry to fire the timer, and return the user's events of this kind."""
+    node.replica.advance(BURST_MS / 1000 + 1)
+    await node.register(f"someone-{node.replica.applied_index}")
+    page = await expect_ok(await node.get(f"/api/v1/events?after=0&type=deskraft.user.{kind}", token))
+    return [each["data"] for each in page["items"]]

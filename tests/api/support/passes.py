@@ -1,4 +1,4 @@
-"""Shared fixtures and helpers for the tests of passes."""
+"""Builds a space that requires passes, with members who hold them, and changes that space under their bookings."""
 
 from __future__ import annotations
 
@@ -6,18 +6,16 @@ from datetime import datetime, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo
 
-import pytest
-
-from scripts.tools.model.passes import violations
-from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import Node, expect_problem
-from tests.api.support.admin_spaces import HQ, good
-from tests.api.support.front_desk import BOOKINGS, id_of
+from tests.api.support.accounts import id_of
+from tests.api.support.paths import BOOKINGS, GROUPS, HQ, PASSES, WEEK
+from tests.api.support.responses import expect_ok
 
-PASSES, GROUPS = "/api/v1/admin/passes", "/api/v1/admin/groups"
+ROOM = "B1"
+DAY_MINUTES = 24 * 60
 
 
-class Office:
+class PassOffice:
     """A space that requires passes, with the members alice and bob, both in the group "team"."""
 
     def __init__(self, node: Node) -> None:
@@ -46,13 +44,13 @@ class Office:
         } | more
 
     async def post(self, path: str, body: Any = None, token: str = "", status: int = 200) -> Any:
-        return await good(await self.node.post(path, body, token or self.admin), status)
+        return await expect_ok(await self.node.post(path, body, token or self.admin), status)
 
     async def get(self, path: str, token: str = "") -> Any:
-        return await good(await self.node.get(path, token or self.alice))
+        return await expect_ok(await self.node.get(path, token or self.alice))
 
     async def set(self, **rules: Any) -> None:
-        await good(await self.node.patch(HQ, rules, self.admin))
+        await expect_ok(await self.node.patch(HQ, rules, self.admin))
 
     async def grant(self, amount: float, **more: Any) -> Any:
         holder = {} if "group_id" in more else {"user_id": self.alice_id}
@@ -79,10 +77,39 @@ class Office:
         self.alice, self.bob = [(await self.node.tokens(each))["access_token"] for each in ("alice", "bob")]
 
 
-@pytest.fixture
-async def office(node: Node):
-    office = Office(node)
-    await office.open()
-    yield office
-    assert differences(node.replica.state) == []
-    assert violations(node.replica.state) == []
+async def change_space(
+    office: PassOffice, path: str, body: dict[str, Any], if_affected: str = "keep"
+) -> None:
+    """Change the space or a seat, and confirm the change if it affects existing bookings."""
+    send = office.node.post if path == "/days" else office.node.patch
+    response = await send(HQ + path, body, office.admin)
+    if response.status == 409:
+        consent = {"affected_token": (await response.json())["affected"]["token"], "if_affected": if_affected}
+        response = await send(HQ + path, body | consent, office.admin)
+    await expect_ok(response)
+
+
+async def close_day(office: PassOffice, days: int, if_affected: str = "keep") -> None:
+    await change_space(office, "/days", {"first": office.day(days)}, if_affected)
+
+
+async def sell_room_hours(office: PassOffice, hours: int, *seats: str, **room_policy: int) -> None:
+    for seat in ROOM, *seats:
+        await change_space(office, f"/seats/{seat}", {"kind": "room", "capacity": 4})
+    await office.set(room_policy=room_policy)
+    await office.grant(hours, unit="room_hour")
+
+
+async def change_seats(office: PassOffice, **changes: Any) -> None:
+    await expect_ok(await office.node.post(f"{HQ}/seat-changes", changes, office.admin))
+
+
+async def week_day(office: PassOffice, ahead: int, query: str = "", token: str = "") -> Any:
+    days = (await office.get(WEEK + query, token))["days"]
+    return next(day for day in days if day["date"] == office.day(ahead))
+
+
+async def week_offer(office: PassOffice, ahead: int, query: str = "") -> tuple[str, str, str, str]:
+    day = await week_day(office, ahead, query)
+    times = (day["time"][name][11:16] for name in ("starts_at", "ends_at"))
+    return day["offer"]["seat_id"], day["offer"]["reason"], *times

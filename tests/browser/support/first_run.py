@@ -1,4 +1,4 @@
-"""Shared helpers for the tests of first run."""
+"""Starts a node as a new cluster starts, and opens its page for the first time."""
 
 from contextlib import asynccontextmanager
 
@@ -15,7 +15,7 @@ from tests.browser.pages import goto_as
 
 
 @asynccontextmanager
-async def bootstrapped(replica, config_path, port):
+async def new_cluster(replica, config_path, port):
     """Yield an in-memory node bootstrapped like a new cluster: from the config file at rules version 1, then upgraded."""
     replica.state.version = VERSIONS[0]
     await bootstrap_cluster(replica, load_config(config_path).bootstrap, PasswordHasher(CHEAP), PASSWORD)
@@ -46,7 +46,7 @@ async def visit_as_admin(node, open_page, route="", **options):
     return page
 
 
-async def at_step(page, name):
+async def expect_step(page, name):
     await expect(page.locator(f"[data-step={name}]")).to_be_visible()
 
 

@@ -1,4 +1,4 @@
-"""Shared helpers for the tests of seat lists."""
+"""Lists of seats as people type them. The command line and the page must read them alike."""
 
 LISTS = {
     "Desk 1-Desk 3, Phone booth 1, Meeting room": [

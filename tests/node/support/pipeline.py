@@ -1,4 +1,4 @@
-"""Shared helpers for the tests of pipeline."""
+"""One member's pipeline, with the test in the place of its leader, its disk's thread and its clock."""
 
 from __future__ import annotations
 

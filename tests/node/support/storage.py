@@ -1,4 +1,4 @@
-"""Shared helpers for the tests of storage."""
+"""Writes journal entries, snapshots and archive segments to a disk, without a member."""
 
 from __future__ import annotations
 
@@ -7,16 +7,17 @@ from functools import cache
 
 from msgspec import structs
 
+from deskraft.node.archive import segments
 from deskraft.node.raft.log import Entry
 from deskraft.node.raft.membership import Configuration, ConfigurationAt, bootstrap_configuration
 from deskraft.node.storage import data_directory
-from deskraft.node.storage.disk import Disk
-from deskraft.node.storage.snapshot_files import (
-    SnapshotHead,
-    SnapshotWriter,
-)
+from deskraft.node.storage.disk import Disk, RealDisk
+from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
+from deskraft.statemachine.archive.rows import ArchiveView
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import State
 from scripts.tools.model import builders
+from scripts.tools.model.builders import DAY_MS, SEATS, World
 
 SEGMENT_BYTES = 32 << 10
 
@@ -29,6 +30,8 @@ def cluster_yml(*ids: str, raft_port: int = 7000) -> ConfigurationAt:
 
 
 BOOTSTRAP_COMMAND = cluster_yml("n1", "n2", "n3")
+
+
 BOOTSTRAPPED = Configuration(
     "f" * 32,
     tuple(
@@ -36,7 +39,11 @@ BOOTSTRAPPED = Configuration(
         for member in BOOTSTRAP_COMMAND.configuration.members
     ),
 )
+
+
 IN_FORCE = ConfigurationAt(1, BOOTSTRAPPED)
+
+
 IDENTITY = data_directory.DiskIdentity(1, "desks", "n1", "1" * 32, BOOTSTRAP_COMMAND)
 
 
@@ -44,7 +51,7 @@ def entry(index: int, term: int = 1) -> Entry:
     return b"\x00" + f"command {index} ".encode().ljust(200, b"."), index, term
 
 
-def extend(opened: data_directory.Opened, indexes: Iterable[int], term: int = 1) -> None:
+def append_entries(opened: data_directory.Opened, indexes: Iterable[int], term: int = 1) -> None:
     """Durably append the entries, one frame each, as the journal's thread does."""
     opened.journal.setCurrentTerm(term, "n1")
     for index in indexes:
@@ -77,3 +84,17 @@ def write_snapshot(
 
 def reopened(disk: Disk) -> data_directory.Opened:
     return data_directory.open_storage(disk, IDENTITY, SEGMENT_BYTES)
+
+
+def write_archive(disk: RealDisk, ids: str = "abcdef") -> ArchiveView:
+    """Write an archive with one booking per character of `ids` to the disk, and return its view. The owners alternate between Ann and Bob."""
+    world = World()
+    world.do(RaiseVersion(2))
+    for number, name in enumerate(ids):
+        world.booked(name, SEATS[number], user=("ann", "bob")[number % 2])
+    world.now_ms += 9 * DAY_MS
+    world.batch()
+    for number, data in enumerate(segments.contents(disk, world.state.archive.view())):
+        segments.write(disk, number, data)
+    world.state.archive.release(len(ids))
+    return world.state.archive.view()

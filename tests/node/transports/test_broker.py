@@ -23,7 +23,7 @@ from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Res
 from deskraft.node.delivery.transports.nats import NatsTransport, covers, message_id
 from scripts.tools.ports import free_port
 from scripts.tools.servers.nats_server import NatsServer, nats_server
-from tests.node.transports.support.broker import delivery
+from tests.node.transports.support.deliveries import broker_delivery
 
 pytestmark = pytest.mark.system  # These tests need nats-server.
 
@@ -76,18 +76,18 @@ async def test_each_event_is_stored_once_across_broker_restarts(
                 server.stop()
                 with monkeypatch.context() as patch:
                     patch.setattr("deskraft.node.delivery.transports.nats.ACKNOWLEDGE_SECONDS", 0.1)
-                    result = await publisher.deliver(delivery(index))
+                    result = await publisher.deliver(broker_delivery(index))
                 assert isinstance(result, Retry) and result.away
                 await server.start()
-            await insist(publisher, delivery(index))
-            assert await publisher.deliver(delivery(index, attempt=2)) == Delivered()
+            await insist(publisher, broker_delivery(index))
+            assert await publisher.deliver(broker_delivery(index, attempt=2)) == Delivered()
         async with looking(server) as stream:
             messages = await all_of(stream)
             info = await stream.stream_info("DESKRAFT")
         assert [message.headers["Nats-Msg-Id"] for message in messages] == [f"demo/{i}.0" for i in range(30)]
         for index, message in enumerate(messages):
             content = json.loads(message.data)
-            assert content == delivery(index).cloud
+            assert content == broker_delivery(index).cloud
             assert message.subject == f"deskraft.demo.{content['type'].removeprefix('deskraft.')}"
             assert message.headers["Content-Type"] == "application/cloudevents+json"
         assert info.config.duplicate_window == 3600 and info.config.subjects == ["deskraft.demo.>"]
@@ -95,16 +95,16 @@ async def test_each_event_is_stored_once_across_broker_restarts(
 
 async def test_concurrent_deliveries_share_one_connection(tmp_path: Path) -> None:
     async with nats_server(tmp_path) as server, transport(Nats((server.url,))) as publisher:
-        results = await asyncio.gather(*(publisher.deliver(delivery(index)) for index in range(50)))
+        results = await asyncio.gather(*(publisher.deliver(broker_delivery(index)) for index in range(50)))
         assert set(results) == {Delivered()}
         async with looking(server) as stream:
             assert len(await all_of(stream)) == 50
         await publisher.close()
-        assert await publisher.deliver(delivery(50)) == Delivered()
+        assert await publisher.deliver(broker_delivery(50)) == Delivered()
 
 
 async def why_of(publisher: NatsTransport) -> str:
-    result: Result = await publisher.deliver(delivery(1))
+    result: Result = await publisher.deliver(broker_delivery(1))
     assert isinstance(result, Retry) and result.away, result
     return result.why
 
@@ -129,10 +129,10 @@ async def test_misconfigured_nats_stream_is_not_used_until_fixed(tmp_path: Path)
             assert why in await why_of(publisher)
             await stream.delete_stream("S")
         await stream.add_stream(StreamConfig(name="S", subjects=["deskraft.>"], duplicate_window=3600))
-        assert await publisher.deliver(delivery(1)) == Delivered()
+        assert await publisher.deliver(broker_delivery(1)) == Delivered()
         await stream.delete_stream("S")  # Delete the stream while the publisher is still connected.
         assert "no acknowledgement" in await why_of(publisher)
-        assert await publisher.deliver(delivery(1)) == Delivered()
+        assert await publisher.deliver(broker_delivery(1)) == Delivered()
 
 
 async def test_full_stream_delays_events_until_purged(tmp_path: Path) -> None:
@@ -144,10 +144,10 @@ async def test_full_stream_delays_events_until_purged(tmp_path: Path) -> None:
         await stream.add_stream(
             StreamConfig(name="S", subjects=["deskraft.>"], duplicate_window=3600, max_msgs=1, discard="new")  # type: ignore[arg-type]
         )
-        assert await publisher.deliver(delivery(0)) == Delivered()
+        assert await publisher.deliver(broker_delivery(0)) == Delivered()
         assert "maximum messages" in await why_of(publisher)
         await stream.purge_stream("S")
-        assert await publisher.deliver(delivery(1)) == Delivered()
+        assert await publisher.deliver(broker_delivery(1)) == Delivered()
 
 
 async def test_event_too_large_for_stream_is_rejected(tmp_path: Path) -> None:
@@ -157,7 +157,7 @@ async def test_event_too_large_for_stream_is_rejected(tmp_path: Path) -> None:
         looking(server) as stream,
     ):
         await stream.add_stream(name="S", subjects=["deskraft.>"], duplicate_window=3600, max_msg_size=50)
-        assert await publisher.deliver(delivery(0)) == Rejected("larger than the stream takes")
+        assert await publisher.deliver(broker_delivery(0)) == Rejected("larger than the stream takes")
 
 
 async def test_server_without_jetstream_counts_as_unreachable(tmp_path: Path) -> None:
@@ -193,7 +193,7 @@ async def test_dead_name_leaves_time_for_next_server(tmp_path: Path, monkeypatch
         transport(Nats(("nats://dead.test:4222", server.url))) as publisher,
     ):
         monkeypatch.setattr(loop, "getaddrinfo", lambda *_, **__: loop.create_future())
-        assert await publisher.deliver(delivery(1)) == Delivered()
+        assert await publisher.deliver(broker_delivery(1)) == Delivered()
 
 
 async def test_nats_server_with_auth_accepts_only_correct_password(tmp_path: Path) -> None:
@@ -203,7 +203,7 @@ async def test_nats_server_with_auth_accepts_only_correct_password(tmp_path: Pat
             async with transport(config) as publisher:
                 assert "uthorization" in await why_of(publisher)
         async with transport(Nats((server.url,), user="desk", password="right")) as publisher:
-            assert await publisher.deliver(delivery(1)) == Delivered()
+            assert await publisher.deliver(broker_delivery(1)) == Delivered()
 
 
 async def test_documented_nats_permissions_are_sufficient(tmp_path: Path) -> None:
@@ -217,9 +217,9 @@ async def test_documented_nats_permissions_are_sufficient(tmp_path: Path) -> Non
         nats_server(tmp_path, "-c", str(rights)) as server,
         transport(Nats((server.url,), user="desk", password="right")) as publisher,
     ):
-        assert await publisher.deliver(delivery(1)) == Delivered()
+        assert await publisher.deliver(broker_delivery(1)) == Delivered()
         await publisher.close()
-        assert await publisher.deliver(delivery(2)) == Delivered()
+        assert await publisher.deliver(broker_delivery(2)) == Delivered()
 
 
 async def test_tls_is_verified_and_never_downgraded(tmp_path: Path) -> None:
@@ -239,7 +239,7 @@ async def test_tls_is_verified_and_never_downgraded(tmp_path: Path) -> None:
     files = ("--tls", "--tlscert", str(tmp_path / "cert.pem"), "--tlskey", str(tmp_path / "key.pem"))
     async with nats_server(tmp_path, *log_in, *files) as server:
         async with transport(config(server, "ca.pem")) as publisher:
-            assert await publisher.deliver(delivery(1)) == Delivered()
+            assert await publisher.deliver(broker_delivery(1)) == Delivered()
         async with transport(config(server, "stranger.pem")) as publisher:
             assert "certificate" in (await why_of(publisher)).lower()
 
@@ -249,7 +249,7 @@ async def test_tls_is_verified_and_never_downgraded(tmp_path: Path) -> None:
     )
     async with nats_server(tmp_path, *log_in, "--config", str(optional)) as server:
         async with transport(config(server, "ca.pem")) as publisher:
-            assert await publisher.deliver(delivery(2)) == Delivered()
+            assert await publisher.deliver(broker_delivery(2)) == Delivered()
         # The certificate error shows that TLS was used although it is optional.
         async with transport(config(server, "stranger.pem")) as publisher:
             assert "certificate" in (await why_of(publisher)).lower()

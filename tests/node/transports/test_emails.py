@@ -44,7 +44,7 @@ from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import State
 from scripts.tools.seeds import seed_of_run
 from scripts.tools.servers.mail_server import Received, received
-from tests.node.transports.support.emails import BRAND, SENDER
+from tests.node.transports.support.mail import BRAND, SENDER
 
 SPACE = Space("hq", "Коворкинг на Мясницкой", "Europe/Moscow", 480, 1320, 60, (Seat("A1", "Стол 1"),), "1.0")
 START_CELL = int(datetime(2030, 12, 2, 7, tzinfo=UTC).timestamp()) // 300

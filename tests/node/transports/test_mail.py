@@ -30,7 +30,7 @@ from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, World
 from scripts.tools.servers.calendar_client import CalendarClient
 from scripts.tools.servers.mail_server import mail_server
 from tests.node.transports.support.mail import ALL, SECRET, SINK, Post
-from tests.statemachine.support.series import give_up, plan, shift
+from tests.statemachine.support.bookings import book_series, cancel_series, move_series
 
 FRIDAYS = "Every Friday, 13:00–14:00, from {} January until 5 February 2027"
 
@@ -199,7 +199,7 @@ async def upgrade(post: Post) -> None:
 
 async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email_per_date(post: Post) -> None:
     await post.listens("ann")
-    assert plan(post.world).ok
+    assert book_series(post.world).ok
     (mail,) = await post.carry()
     assert mail.message["Subject"] == f"Booked: A1, HQ · {FRIDAYS.format(15)}"
     assert f"Where: HQ, A1\nWhen: {FRIDAYS.format(15)} (Moscow time).\n" in mail.body("plain")
@@ -210,8 +210,8 @@ async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email
     assert {event["TRANSP"] for event in events} == {"TRANSPARENT"}
     await upgrade(post)
     for change, method in (
-        (lambda: shift(post.world, "A2"), "REQUEST"),
-        (lambda: give_up(post.world), "CANCEL"),
+        (lambda: move_series(post.world, "A2"), "REQUEST"),
+        (lambda: cancel_series(post.world), "CANCEL"),
     ):
         assert change().ok
         changed = [mail.event for mail in await post.carry()]
@@ -222,13 +222,13 @@ async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email
 async def test_creating_moving_or_cancelling_recurring_booking_sends_one_email_each(post: Post) -> None:
     await upgrade(post)
     await post.listens("ann")
-    assert plan(post.world).ok
+    assert book_series(post.world).ok
     (booked,) = await post.carry()
-    assert shift(post.world, "A2").ok
+    assert move_series(post.world, "A2").ok
     (moved,) = await post.carry()
     assert moved.message["Subject"] == f"Moved: A2, HQ · {FRIDAYS.format(15)}"
     assert [date.location for date in CalendarClient((booked, moved)).appointments] == ["HQ, A2"] * 4
-    assert give_up(post.world, start="s1-1").ok
+    assert cancel_series(post.world, start="s1-1").ok
     (cancelled,) = await post.carry()
     assert cancelled.message["Subject"].endswith(FRIDAYS.format(22)) and "moving away" in cancelled.body(
         "plain"
@@ -246,7 +246,7 @@ async def test_two_changes_in_one_log_entry_send_one_calendar_part(post: Post, s
     await upgrade(post)
     await post.listens("ann")
     world = post.world
-    assert plan(world).ok
+    assert book_series(world).ok
     mails = await post.carry()
     before = world.state.bookings.by_id["s1-1"]
     grid = world.grid((before.start_cell, 1))
@@ -264,7 +264,7 @@ async def test_two_changes_in_one_log_entry_send_one_calendar_part(post: Post, s
 async def test_email_about_cancelled_recurring_booking_has_reason_but_no_booking_id(post: Post) -> None:
     await upgrade(post)
     await post.listens("ann")
-    assert plan(post.world).ok and give_up(post.world).ok
+    assert book_series(post.world).ok and cancel_series(post.world).ok
     (mail,) = await post.carry()
     assert "moving away" in mail.body("plain")
     assert "Booking ID" not in mail.body("plain")
@@ -273,7 +273,7 @@ async def test_email_about_cancelled_recurring_booking_has_reason_but_no_booking
 async def test_delayed_email_about_moved_recurring_booking_lists_remaining_dates(post: Post) -> None:
     await upgrade(post)
     await post.listens("ann")
-    assert plan(post.world).ok and shift(post.world, "A2").ok
+    assert book_series(post.world).ok and move_series(post.world, "A2").ok
     world, (position, event) = post.world, post.world.applied.events[0]
     place = (world.state.index, position)
     await post.do(CancelBooking("s1-0"))
@@ -283,7 +283,7 @@ async def test_delayed_email_about_moved_recurring_booking_lists_remaining_dates
 
 async def test_delayed_email_about_new_recurring_booking_omits_cancelled_dates(post: Post) -> None:
     await post.listens("ann")
-    assert plan(post.world).ok
+    assert book_series(post.world).ok
     world, (position, event) = post.world, post.world.applied.events[0]
     place = (world.state.index, position)
     await post.do(CancelBooking("s1-0"))

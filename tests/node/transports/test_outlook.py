@@ -20,7 +20,7 @@ from deskraft.statemachine.record import CELL_SECONDS
 from scripts.tools.servers.calendar_client import CalendarClient
 from scripts.tools.servers.mail_server import Received, received
 from scripts.tools.servers.outlook_calendar import OutlookCalendar
-from tests.node.transports.support.emails import SENDER
+from tests.node.transports.support.mail import SENDER
 
 
 def bundled_zone(name: str) -> ZoneInfo:

@@ -39,7 +39,7 @@ from deskraft.statemachine.spaces.spaces.model import SeatDetails
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, World
 from scripts.tools.servers.receiver import Receiver, receiving, responding
-from tests.statemachine.support.choices import book_for
+from tests.statemachine.support.bookings import book_for
 
 SECRET = Keyring(["a line of the members' secret file, long enough"])
 KEYS = PushKeys(SECRET)

@@ -15,12 +15,12 @@ from deskraft.node.config.delivery import Security
 from deskraft.node.delivery.transports import Delivered, Rejected, Retry
 from deskraft.node.delivery.transports.smtp import MailServer as Client
 from scripts.tools.servers.mail_server import PASSWORD, USER, MailServer, authority, mail_server
-from tests.node.transports.support.smtp import MAIL, client_of, sent, smtp
+from tests.node.transports.support.mail import MAIL, send_sample_mail, smtp_client, smtp_settings
 
 
 async def test_email_arrives_unchanged() -> None:
     async with mail_server() as server:
-        assert await sent(smtp(server)) == Delivered()
+        assert await send_sample_mail(smtp_settings(server)) == Delivered()
         (mail,) = server.received
     assert (mail.sender, mail.recipient) == ("desk@example.org", "ann@example.com")
     assert mail.data == MAIL
@@ -31,10 +31,10 @@ async def test_login_over_tls_succeeds_only_with_correct_password(security: Secu
     ca = authority(tmp_path)
     contexts: dict[str, Any] = {security: ca.context}
     async with mail_server(auth=True, **contexts) as server:
-        given = smtp(server, security, ca.ca_file, user=USER, password=PASSWORD)
-        assert await sent(given) == Delivered()
+        given = smtp_settings(server, security, ca.ca_file, user=USER, password=PASSWORD)
+        assert await send_sample_mail(given) == Delivered()
         assert (server.encrypted, server.logged_in) == (1, 1)
-        wrong = await sent(dataclasses.replace(given, password="wrong"))
+        wrong = await send_sample_mail(dataclasses.replace(given, password="wrong"))
         assert isinstance(wrong, Retry) and wrong.away and "535" in wrong.why
         assert "wrong" not in wrong.why
         assert len(server.received) == 1
@@ -52,7 +52,7 @@ async def test_nothing_is_sent_to_server_with_untrusted_certificate(
     for ca, trusted in ((other_name, other_name.ca_file), (unknown, other_name.ca_file), (unknown, None)):
         contexts: dict[str, Any] = {security: ca.context}
         async with mail_server(**contexts) as server:
-            result = await sent(smtp(server, security, trusted))
+            result = await send_sample_mail(smtp_settings(server, security, trusted))
             assert isinstance(result, Retry) and result.away, result
             assert "certificate" in result.why.lower() or "CERTIFICATE" in result.why
             assert server.received == []
@@ -60,7 +60,7 @@ async def test_nothing_is_sent_to_server_with_untrusted_certificate(
 
 async def test_missing_starttls_does_not_fall_back_to_plaintext() -> None:
     async with mail_server() as server:
-        result = await sent(smtp(server, "starttls"))
+        result = await send_sample_mail(smtp_settings(server, "starttls"))
         assert isinstance(result, Retry) and result.away and "STARTTLS" in result.why
         assert server.received == []
 
@@ -92,26 +92,26 @@ async def test_missing_starttls_does_not_fall_back_to_plaintext() -> None:
 async def test_smtp_error_reply_determines_delivery_result(refusals: dict[str, str], expected: str) -> None:
     async with mail_server() as server:
         server.refusals = refusals
-        result = await sent(smtp(server))
+        result = await send_sample_mail(smtp_settings(server))
         if expected == "rejected":
             assert isinstance(result, Rejected)
         else:
             assert isinstance(result, Retry) and result.away == (expected == "away")
         assert result.why.isprintable() and "ann@example.com" not in result.why
         server.refusals = {}
-        assert await sent(smtp(server)) == Delivered()
+        assert await send_sample_mail(smtp_settings(server)) == Delivered()
 
 
 async def test_unreachable_smtp_server_is_retried() -> None:
     async with mail_server() as server:
-        given = smtp(server)
-    result = await sent(given)
+        given = smtp_settings(server)
+    result = await send_sample_mail(given)
     assert isinstance(result, Retry) and result.away and "cannot be reached" in result.why
 
 
 async def test_invalid_recipient_cannot_inject_smtp_commands() -> None:
     async with mail_server() as server:
-        client = Client(smtp(server), "desk@example.org")
+        client = Client(smtp_settings(server), "desk@example.org")
         for address in (
             "ann@example.com>\r\nRCPT TO:<eve@example.com",
             "ann@example.com\nDATA",
@@ -143,14 +143,14 @@ async def mute_server() -> AsyncIterator[tuple[MailServer, asyncio.Event]]:
 async def test_silent_smtp_server_counts_as_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("deskraft.node.delivery.transports.smtp.STEP_SECONDS", 0.1)
     async with mute_server() as (server, ended):
-        result = await sent(smtp(server))
+        result = await send_sample_mail(smtp_settings(server))
         assert isinstance(result, Retry) and result.away
         await asyncio.wait_for(ended.wait(), 5)
 
 
 async def test_cancelled_send_closes_its_connection() -> None:
     async with mute_server() as (server, ended):
-        attempt = asyncio.create_task(sent(smtp(server)))
+        attempt = asyncio.create_task(send_sample_mail(smtp_settings(server)))
         await asyncio.wait([attempt], timeout=0.2)
         assert attempt.cancel()
         with pytest.raises(asyncio.CancelledError):
@@ -159,7 +159,7 @@ async def test_cancelled_send_closes_its_connection() -> None:
 
 
 async def test_connection_ends_after_ten_emails() -> None:
-    async with mail_server() as server, client_of(smtp(server)) as client:
+    async with mail_server() as server, smtp_client(smtp_settings(server)) as client:
         connections = []
         for _ in range(21):
             assert await client.send("ann@example.com", MAIL) == Delivered()
@@ -171,7 +171,7 @@ async def test_waiting_emails_share_one_log_in_even_if_some_addresses_are_unknow
     ca = authority(tmp_path)
     async with (
         mail_server(auth=True, starttls=ca.context) as server,
-        client_of(smtp(server, "starttls", ca.ca_file, user=USER, password=PASSWORD)) as client,
+        smtp_client(smtp_settings(server, "starttls", ca.ca_file, user=USER, password=PASSWORD)) as client,
     ):
         for number in range(12):
             server.refusals = {} if number % 3 else {"RCPT": "550 5.1.1 no such user"}
@@ -190,7 +190,7 @@ async def test_kept_connection_that_the_server_ends_is_replaced_within_the_attem
         return end if self.received and session is self.sessions[0] else await accept(self, session, *args)
 
     monkeypatch.setattr(MailServer, "handle_MAIL", limited)
-    async with mail_server() as server, client_of(smtp(server)) as client:
+    async with mail_server() as server, smtp_client(smtp_settings(server)) as client:
         assert await client.send("ann@example.com", MAIL) == Delivered()
         if end == "hang up":
             await server.hang_up()
@@ -207,6 +207,6 @@ async def test_idle_connection_is_ended_with_quit(monkeypatch: pytest.MonkeyPatc
 
     monkeypatch.setattr(MailServer, "handle_QUIT", note, raising=False)
     monkeypatch.setattr("deskraft.node.delivery.transports.smtp.IDLE_SECONDS", 0.01)
-    async with mail_server() as server, client_of(smtp(server)) as client:
+    async with mail_server() as server, smtp_client(smtp_settings(server)) as client:
         assert await client.send("ann@example.com", MAIL) == Delivered()
         await asyncio.wait_for(ended.wait(), 5)

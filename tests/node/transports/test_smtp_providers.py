@@ -25,8 +25,8 @@ from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.node.delivery.transports.smtp import MailServer as Client
 from scripts.tools.members.outbox_world import book, only_bookings, with_hooks
 from scripts.tools.servers.mail_server import PASSWORD, USER, MailServer, authority, mail_server
-from tests.node.support.outbox_runner import FakeGround
-from tests.node.transports.support.smtp import MAIL, sent, smtp
+from tests.node.support.fakes import FakeOutboxHost
+from tests.node.transports.support.mail import MAIL, send_sample_mail, smtp_settings
 
 
 def is_away(result: Result) -> bool:
@@ -49,7 +49,7 @@ def is_away(result: Result) -> bool:
 async def test_provider_sending_limit_pauses_all_mail(step: str, reply: str) -> None:
     async with mail_server() as server:
         server.refusals = {step: reply}
-        result = await sent(smtp(server))
+        result = await send_sample_mail(smtp_settings(server))
     assert is_away(result) and reply in result.why
 
 
@@ -65,7 +65,7 @@ async def test_provider_sending_limit_pauses_all_mail(step: str, reply: str) -> 
 )
 async def test_consecutive_per_message_rejections_do_not_pause_other_mail(refusals: dict[str, str]) -> None:
     async with mail_server() as server:
-        server.refusals, client = refusals, Client(smtp(server), "desk@example.org")
+        server.refusals, client = refusals, Client(smtp_settings(server), "desk@example.org")
         for n in range(4):
             assert isinstance(await client.send(f"u{n}@example.com", MAIL), Rejected)
 
@@ -79,7 +79,7 @@ async def test_consecutive_unrecognised_smtp_errors_are_treated_as_provider_rate
 ) -> None:
     async with mail_server() as server:
         server.refusals = refusals
-        client = Client(smtp(server), "desk@example.org")
+        client = Client(smtp_settings(server), "desk@example.org")
         results = [await client.send(f"u{n}@example.com", MAIL) for n in (1, 1, 2, 3, 3)]
         assert all(isinstance(each, Retry) for each in results)
         assert [is_away(each) for each in results] == [False, False, False, True, True]
@@ -101,7 +101,12 @@ async def test_delivery_works_if_server_resets_login_on_ehlo(
     monkeypatch.setattr(MailServer, "handle_EHLO", purge, raising=False)
     ca = authority(tmp_path)
     async with mail_server(auth=True, starttls=ca.context) as server:
-        assert await sent(smtp(server, "starttls", ca.ca_file, user=USER, password=PASSWORD)) == Delivered()
+        assert (
+            await send_sample_mail(
+                smtp_settings(server, "starttls", ca.ca_file, user=USER, password=PASSWORD)
+            )
+            == Delivered()
+        )
 
 
 async def test_slow_server_gets_each_mail_once_over_three_connections(
@@ -133,8 +138,10 @@ async def test_slow_server_gets_each_mail_once_over_three_connections(
     world = with_hooks("hook")
     places = [book(world) for _ in range(12)]
     async with mail_server() as server:
-        transport = Transport("demo", smtp(server), Keyring(["a line of the secret file, long enough"]))
-        outbox = runner.OutboxRunner(FakeGround(world), {"webhook": transport}, "demo", random.Random(1))
+        transport = Transport(
+            "demo", smtp_settings(server), Keyring(["a line of the secret file, long enough"])
+        )
+        outbox = runner.OutboxRunner(FakeOutboxHost(world), {"webhook": transport}, "demo", random.Random(1))
         task = asyncio.create_task(outbox.run())
         try:
             await server.until(lambda _: len(server.received) >= len(places))
@@ -154,7 +161,7 @@ async def test_reply_to_smtp_data_has_its_own_timeout(monkeypatch: pytest.Monkey
     monkeypatch.setattr(smtp_module, "DATA_SECONDS", 0.05)
     monkeypatch.setattr(smtp_module, "STEP_SECONDS", 3600)
     async with mail_server() as server, asyncio.timeout(20):
-        assert isinstance(await sent(smtp(server)), Retry)
+        assert isinstance(await send_sample_mail(smtp_settings(server)), Retry)
 
 
 async def test_xoauth2_token_is_cached_and_renewed_after_revocation(
@@ -184,7 +191,9 @@ async def test_xoauth2_token_is_cached_and_renewed_after_revocation(
     await provider.start_server(ssl=ca.context)
     async with provider, mail_server(auth=True, starttls=ca.context) as server:
         oauth = SmtpOAuth(str(provider.make_url("/token")), "app", "mail")
-        given = replace(smtp(server, "starttls", ca.ca_file, user=USER, password="s3cret"), oauth=oauth)
+        given = replace(
+            smtp_settings(server, "starttls", ca.ca_file, user=USER, password="s3cret"), oauth=oauth
+        )
         client = Client(given, "desk@example.org")
         for _ in range(2):
             assert await client.send("ann@example.com", MAIL) == Delivered()
@@ -193,7 +202,7 @@ async def test_xoauth2_token_is_cached_and_renewed_after_revocation(
         revoked.update(issued)
         assert is_away(await client.send("ann@example.com", MAIL))
         assert await client.send("ann@example.com", MAIL) == Delivered()
-        wrong = await sent(replace(given, password="expired-one"))
+        wrong = await send_sample_mail(replace(given, password="expired-one"))
         assert is_away(wrong) and "401 invalid_client AADSTS7000215" in wrong.why
         assert "expired-one" not in wrong.why
 

@@ -43,7 +43,7 @@ from deskraft.statemachine.delivery.sinks.model import Chat, Sink, Webhook, Webh
 from deskraft.statemachine.state import State
 from scripts.tools.members.every_event import EVERY_EVENT
 from scripts.tools.servers.receiver import Received, Receiver, hang, receiving, responding
-from tests.node.transports.support.webhook import KEYS, NAME, PAYLOAD, RAW, SHOWN, key_of
+from tests.node.transports.support.deliveries import KEY_NAME, KEYS, PAYLOAD, RAW_KEY, SHOWN_KEY, key_of
 
 LOOPBACK = AllowedHosts.of(["127.0.0.1"])
 
@@ -64,12 +64,12 @@ async def posting(allowed: AllowedHosts = LOOPBACK, **settings: Any) -> AsyncIte
 
 async def test_reference_library_verifies_webhook_signature() -> None:
     async with receiving() as receiver, posting() as poster:
-        answer = await poster.post(receiver.url, message("7.0"), [RAW])
+        answer = await poster.post(receiver.url, message("7.0"), [RAW_KEY])
         assert answer.status == 204
         sent = receiver.received[0]
         assert sent.id == "7.0" and sent.body == PAYLOAD
         assert sent.headers["content-type"].startswith("application/cloudevents+json")
-        assert sent.verify(SHOWN) == json.loads(PAYLOAD)
+        assert sent.verify(SHOWN_KEY) == json.loads(PAYLOAD)
 
 
 def test_signature_matches_openssl_test_vector() -> None:
@@ -83,7 +83,7 @@ def test_signature_matches_openssl_test_vector() -> None:
 
 async def test_tampered_or_stale_webhook_fails_verification() -> None:
     async with receiving() as receiver, posting() as poster:
-        await poster.post(receiver.url, message("7.0"), [RAW])
+        await poster.post(receiver.url, message("7.0"), [RAW_KEY])
         sent = receiver.received[0]
         now = int(sent.headers["webhook-timestamp"])
         for changed in (
@@ -92,34 +92,34 @@ async def test_tampered_or_stale_webhook_fails_verification() -> None:
             Received("/", sent.headers | {"webhook-timestamp": str(now - 1)}, sent.body),
         ):
             with pytest.raises(WebhookVerificationError):
-                changed.verify(SHOWN)
+                changed.verify(SHOWN_KEY)
     async with receiving() as receiver, posting() as poster:
-        await poster.post(receiver.url, message("7.0", time.time() - 600), [RAW])
+        await poster.post(receiver.url, message("7.0", time.time() - 600), [RAW_KEY])
         with pytest.raises(WebhookVerificationError, match="too old"):
-            receiver.received[0].verify(SHOWN)
+            receiver.received[0].verify(SHOWN_KEY)
 
 
 async def test_both_keys_sign_during_key_rotation() -> None:
     other = KEYS.new_name()
     raw, shown = key_of(other)
-    assert shown != SHOWN
+    assert shown != SHOWN_KEY
     async with receiving() as receiver, posting() as poster:
-        await poster.post(receiver.url, message("7.0"), [raw, RAW])
-        receiver.received[0].verify(SHOWN)
+        await poster.post(receiver.url, message("7.0"), [raw, RAW_KEY])
+        receiver.received[0].verify(SHOWN_KEY)
         receiver.received[0].verify(shown)
         await poster.post(receiver.url, message("7.0"), [raw])
         receiver.received[1].verify(shown)
         with pytest.raises(WebhookVerificationError):
-            receiver.received[1].verify(SHOWN)
+            receiver.received[1].verify(SHOWN_KEY)
 
 
 def test_signing_key_is_bound_to_endpoint_and_cluster_secret() -> None:
-    assert KEYS.raw("wh2", NAME) != RAW
+    assert KEYS.raw("wh2", KEY_NAME) != RAW_KEY
     lines = ["another line of the members' secret file", "a line of the members' secret file, long enough"]
-    assert SigningKeys(Keyring(lines)).raw("wh1", NAME) == RAW
-    assert SigningKeys(Keyring(lines)).new_name().split(".")[0] != NAME.split(".")[0]
-    assert SigningKeys(Keyring(lines[:1])).raw("wh1", NAME) is None
-    for invalid in ("", "x", NAME + "0", NAME.upper()):
+    assert SigningKeys(Keyring(lines)).raw("wh1", KEY_NAME) == RAW_KEY
+    assert SigningKeys(Keyring(lines)).new_name().split(".")[0] != KEY_NAME.split(".")[0]
+    assert SigningKeys(Keyring(lines[:1])).raw("wh1", KEY_NAME) is None
+    for invalid in ("", "x", KEY_NAME + "0", KEY_NAME.upper()):
         assert KEYS.shown("wh1", invalid) is None
 
 
@@ -127,14 +127,14 @@ def test_signing_key_is_bound_to_endpoint_and_cluster_secret() -> None:
 async def test_any_2xx_is_success(status: int) -> None:
     async with receiving() as receiver, posting() as poster:
         receiver.behave = responding(status)
-        assert result_of(await poster.post(receiver.url, message("1.0"), [RAW])) == Delivered()
+        assert result_of(await poster.post(receiver.url, message("1.0"), [RAW_KEY])) == Delivered()
 
 
 @pytest.mark.parametrize("status", [301, 302, 303, 307, 308])
 async def test_redirect_is_a_failure_and_is_not_followed(status: int) -> None:
     async with receiving() as receiver, posting() as poster:
         receiver.behave = responding(status, Location=f"http://127.0.0.1:{receiver.port}/other")
-        answer = await poster.post(receiver.url, message("1.0"), [RAW])
+        answer = await poster.post(receiver.url, message("1.0"), [RAW_KEY])
         assert isinstance(result_of(answer), Retry) and answer.status == status
         assert [sent.path for sent in receiver.received] == ["/hook"]
 
@@ -153,7 +153,7 @@ async def test_retry_after_is_parsed_and_capped_at_one_day(text: str, low: int, 
     async with receiving() as receiver, posting() as poster:
         in_a_minute = formatdate(time.time() + 60, usegmt=True)
         receiver.behave = responding(503, Retry_After=in_a_minute if text == "in a minute" else text)
-        answer = await poster.post(receiver.url, message("1.0"), [RAW])
+        answer = await poster.post(receiver.url, message("1.0"), [RAW_KEY])
         assert answer.retry_after_ms is not None and low <= answer.retry_after_ms <= high + 30_000 * (
             high > low
         )
@@ -163,7 +163,7 @@ async def test_retry_after_is_parsed_and_capped_at_one_day(text: str, low: int, 
 async def test_invalid_retry_after_is_ignored(text: str) -> None:
     async with receiving() as receiver, posting() as poster:
         receiver.behave = responding(429, Retry_After=text)
-        assert (await poster.post(receiver.url, message("1.0"), [RAW])).retry_after_ms is None
+        assert (await poster.post(receiver.url, message("1.0"), [RAW_KEY])).retry_after_ms is None
 
 
 async def test_post_to_hanging_receiver_times_out() -> None:
@@ -171,7 +171,7 @@ async def test_post_to_hanging_receiver_times_out() -> None:
         receiver.behave = hang
         begun = time.monotonic()
         with pytest.raises(PostFailedError, match="no answer within"):
-            await poster.post(receiver.url, message("1.0"), [RAW])
+            await poster.post(receiver.url, message("1.0"), [RAW_KEY])
         assert time.monotonic() - begun < 5
 
 
@@ -189,23 +189,23 @@ async def test_post_failure_reports_whether_receiver_was_reached() -> None:
     async with receiving() as receiver, posting(total_seconds=0.3) as poster:
         receiver.behave = hang
         with pytest.raises(PostFailedError) as caught:
-            await poster.post(receiver.url, message("1.0"), [RAW])
+            await poster.post(receiver.url, message("1.0"), [RAW_KEY])
         assert caught.value.reached
         gone = receiver.url
     async with posting() as poster:
         for url in (gone, "http://127.0.0.1:0/", "http://10.0.0.1/"):
             with pytest.raises(PostFailedError) as caught:
-                await poster.post(url, message("1.0"), [RAW])
+                await poster.post(url, message("1.0"), [RAW_KEY])
             assert not caught.value.reached
     async with posting(resolver=Silent(), total_seconds=0.2) as poster:
         with pytest.raises(PostFailedError):
-            await poster.post("http://silent.test/", message("1.0"), [RAW])
+            await poster.post("http://silent.test/", message("1.0"), [RAW_KEY])
 
 
 async def test_webhook_http_client_can_be_reused_after_close() -> None:
     async with receiving() as receiver, posting() as poster:
         for _ in range(2):
-            assert (await poster.post(receiver.url, message("1.0"), [RAW])).status == 204
+            assert (await poster.post(receiver.url, message("1.0"), [RAW_KEY])).status == 204
             await poster.close()
 
 
@@ -223,11 +223,11 @@ async def test_endless_response_body_is_read_only_up_to_limit() -> None:
 
     async with receiving() as receiver, posting() as poster:
         receiver.behave = endless
-        assert (await poster.post(receiver.url, message("1.0"), [RAW])).status in (200, 204)
+        assert (await poster.post(receiver.url, message("1.0"), [RAW_KEY])).status in (200, 204)
         # The bytes beyond the limit were still in socket buffers when the connection closed.
         assert written < 100 * MAX_BODY_BYTES
         receiver.behave = None
-        assert (await poster.post(receiver.url, message("1.1"), [RAW])).status in (200, 204)
+        assert (await poster.post(receiver.url, message("1.1"), [RAW_KEY])).status in (200, 204)
 
 
 async def test_gzip_bomb_response_is_not_decompressed() -> None:
@@ -236,14 +236,14 @@ async def test_gzip_bomb_response_is_not_decompressed() -> None:
 
     async with receiving() as receiver, posting() as poster:
         receiver.behave = bomb
-        assert (await poster.post(receiver.url, message("1.0"), [RAW])).status in (200, 204)
+        assert (await poster.post(receiver.url, message("1.0"), [RAW_KEY])).status in (200, 204)
 
 
 async def test_cookies_are_not_kept() -> None:
     async with receiving() as receiver, posting() as poster:
         receiver.behave = responding(204, Set_Cookie="a=1")
         for _ in range(2):
-            await poster.post(receiver.url, message("1.0"), [RAW])
+            await poster.post(receiver.url, message("1.0"), [RAW_KEY])
         assert "cookie" not in receiver.received[1].headers
 
 
@@ -258,7 +258,7 @@ async def test_connection_is_reused_between_posts() -> None:
     async with receiving() as receiver, posting() as poster:
         receiver.behave = note
         for _ in range(3):
-            await poster.post(receiver.url, message("1.0"), [RAW])
+            await poster.post(receiver.url, message("1.0"), [RAW_KEY])
     assert len(ports) == 1
 
 
@@ -272,7 +272,7 @@ async def test_non_http_response_fails_the_post(answer: bytes) -> None:
     async with server, posting() as poster:
         with pytest.raises(PostFailedError, match=r"not HTTP|closed before|Connection reset"):
             await poster.post(
-                f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/", message("1.0"), [RAW]
+                f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}/", message("1.0"), [RAW_KEY]
             )
 
 
@@ -282,7 +282,7 @@ async def test_refused_connection_fails_the_post() -> None:
         taken.bind(("127.0.0.1", 0))
         async with posting() as poster:
             with pytest.raises(PostFailedError):
-                await poster.post(f"http://127.0.0.1:{taken.getsockname()[1]}/", message("1.0"), [RAW])
+                await poster.post(f"http://127.0.0.1:{taken.getsockname()[1]}/", message("1.0"), [RAW_KEY])
 
 
 # --- `WebhookTransport`: event filters and signing keys. ------------------------------------------------------
@@ -290,7 +290,7 @@ async def test_refused_connection_fails_the_post() -> None:
 
 def sink_of(url: str, **settings: Any) -> Sink:
     """Return a webhook sink with one signing key. `settings` overrides fields of its `Webhook`."""
-    webhook = Webhook(url, "", **{"types": (), "keys": (WebhookKey(NAME),), **settings})
+    webhook = Webhook(url, "", **{"types": (), "keys": (WebhookKey(KEY_NAME),), **settings})
     return Sink("wh1", "webhook", "active", webhook, (0, 0), 0, 0, "1.0")
 
 
@@ -334,7 +334,7 @@ def test_webhook_filters_events_by_type_and_space(
 async def test_transport_signs_only_with_currently_valid_keys() -> None:
     now_ms = int(time.time() * 1000)
     other = KEYS.new_name()
-    both = (WebhookKey(other), WebhookKey(NAME, until_ms=now_ms + 1))
+    both = (WebhookKey(other), WebhookKey(KEY_NAME, until_ms=now_ms + 1))
     lost = (WebhookKey(f"{'0' * 12}.{'0' * 24}"),)
     transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
     async with receiving() as receiver:
@@ -342,7 +342,7 @@ async def test_transport_signs_only_with_currently_valid_keys() -> None:
             sink = sink_of(receiver.url, keys=both)
             assert await transport.deliver(delivery_to(sink, now)) == Delivered()
             assert len(receiver.received[-1].headers["webhook-signature"].split(" ")) == signatures
-        assert receiver.received[0].verify(SHOWN or "")["id"] == receiver.received[0].id == "7.0"
+        assert receiver.received[0].verify(SHOWN_KEY or "")["id"] == receiver.received[0].id == "7.0"
         result = await transport.deliver(delivery_to(sink_of(receiver.url, keys=lost), now_ms))
         assert isinstance(result, Retry) and result.away and "rotate" in result.why
         receiver.behave = responding(410)
@@ -503,7 +503,7 @@ class Silent(AbstractResolver):
 async def _refused(receiver: Receiver, resolver: AbstractResolver, host: str = "rebound.test") -> str:
     async with posting(AllowedHosts.of(["named.test"]), resolver=resolver, total_seconds=1.0) as poster:
         with pytest.raises(PostFailedError) as caught:
-            await poster.post(f"http://{host}:{receiver.port}/hook", message("1.0"), [RAW])
+            await poster.post(f"http://{host}:{receiver.port}/hook", message("1.0"), [RAW_KEY])
     assert receiver.received == []
     return str(caught.value)
 
@@ -530,7 +530,7 @@ async def test_allowlisted_name_does_not_allow_other_names_with_same_address() -
         resolver = Changing(["127.0.0.1"])
         async with posting(AllowedHosts.of(["named.test"]), resolver=resolver) as poster:
             url = f"http://named.test:{receiver.port}/hook"
-            assert (await poster.post(url, message("1.0"), [RAW])).status in (200, 204)
+            assert (await poster.post(url, message("1.0"), [RAW_KEY])).status in (200, 204)
             receiver.received.clear()
         assert "loopback" in await _refused(receiver, resolver)
 
@@ -549,13 +549,13 @@ async def test_receiver_certificate_must_be_trusted_and_match_host() -> None:
     async with receiving(server) as receiver:
         async with posting(allowed, resolver=resolver, tls=trusting) as poster:
             assert (
-                await poster.post(f"https://hook.test:{receiver.port}/", message("1.0"), [RAW])
+                await poster.post(f"https://hook.test:{receiver.port}/", message("1.0"), [RAW_KEY])
             ).status in (200, 204)
             with pytest.raises(PostFailedError, match=r"(?i)certificate"):
-                await poster.post(f"https://other.test:{receiver.port}/", message("1.0"), [RAW])
+                await poster.post(f"https://other.test:{receiver.port}/", message("1.0"), [RAW_KEY])
         async with posting(allowed, resolver=resolver) as poster:
             with pytest.raises(PostFailedError, match=r"(?i)certificate"):
-                await poster.post(f"https://hook.test:{receiver.port}/", message("1.0"), [RAW])
+                await poster.post(f"https://hook.test:{receiver.port}/", message("1.0"), [RAW_KEY])
     assert len(receiver.received) == 1
 
 

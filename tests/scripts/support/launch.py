@@ -1,4 +1,4 @@
-"""Shared helpers for the tests of launch."""
+"""Starts `deskraft demo` on free ports, and reads its output."""
 
 from __future__ import annotations
 

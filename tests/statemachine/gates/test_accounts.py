@@ -30,10 +30,9 @@ from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, S
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from scripts.tools.model.builders import DAY_MS, HOUR_MS
-from tests.statemachine.gates.support.accounts import world_at
-from tests.statemachine.support.meetings import send
-from tests.statemachine.support.sso import CORP, SEALED
-from tests.statemachine.support.waitlist import join, status
+from tests.statemachine.support.accounts import CORP, SEALED
+from tests.statemachine.support.bookings import join_waitlist, waitlist_status
+from tests.statemachine.support.worlds import send_ok, world_at
 
 
 @pytest.mark.parametrize(("version", "has_link"), [(2, True), (3, False)])
@@ -41,9 +40,9 @@ def test_logging_out_a_user_without_sessions_ends_their_reset_link_from_rules_ve
     version: int, has_link: bool
 ) -> None:
     world = world_at(version)
-    send(world, SetNotifications("ann@example.org", "en", (), 0))
-    send(world, ConfirmAddress("ann@example.org"))
-    send(world, EndSessionsOf("ann"), "root")
+    send_ok(world, SetNotifications("ann@example.org", "en", (), 0))
+    send_ok(world, ConfirmAddress("ann@example.org"))
+    send_ok(world, EndSessionsOf("ann"), "root")
     world.now_ms += ADDRESS_TRUSTED_AFTER_MS
     assert world.do(AskReset("reset", b"r" * 32, "ann", "")).ok
     assert "ann" in world.state.accounts.resets
@@ -60,23 +59,23 @@ def test_blocking_a_user_removes_their_deputies_from_rules_version_3(
     version: int, deputies: dict[str, None] | None
 ) -> None:
     world = world_at(version)
-    send(world, SetDeputies(("bob",)))
+    send_ok(world, SetDeputies(("bob",)))
 
-    send(world, SetBlocked("ann", True), "root")
+    send_ok(world, SetBlocked("ann", True), "root")
 
     assert world.state.accounts.represents.get("bob") == deputies
 
 
 def test_promoting_author_in_rules_version_3_deletes_invitation_suspended_in_version_2() -> None:
     world = world_at(2)
-    send(world, SetRole("ann", "admin"), "root")
-    send(world, Invite("invitation", b"i" * 32, "user", (), 1, DAY_MS, "", "en"))
-    send(world, SetRole("ann", "user"), "root")
+    send_ok(world, SetRole("ann", "admin"), "root")
+    send_ok(world, Invite("invitation", b"i" * 32, "user", (), 1, DAY_MS, "", "en"))
+    send_ok(world, SetRole("ann", "user"), "root")
     # `scripts.tools.pinned_rules` upgrades two thirds through a test's log, which is this point.
     assert world.do(RaiseVersion(3)).ok
     assert "invitation" in world.state.registration.invitations
 
-    send(world, SetRole("ann", "admin"), "root")
+    send_ok(world, SetRole("ann", "admin"), "root")
 
     assert not world.state.registration.invitations
     for name in ("cat", "dan", "eve"):
@@ -87,13 +86,13 @@ def test_promoting_author_in_rules_version_3_deletes_invitation_suspended_in_ver
 @pytest.mark.parametrize(("version", "blocked"), [(2, False), (3, True)])
 def test_unlinking_a_deactivated_user_blocks_them_from_rules_version_3(version: int, blocked: bool) -> None:
     world = world_at(version)
-    send(world, PutProvider(replace(CORP, secret=SEALED)), "root")
+    send_ok(world, PutProvider(replace(CORP, secret=SEALED)), "root")
     claims = Claims(CORP.id, CORP.issuer, "subject", "", "cat", "cat", "", ("staff",))
     assert world.do(ProviderLogIn("first", claims, "cat", "s-cat", HOUR_MS)).ok
     without_groups = ProviderLogIn("second", replace(claims, groups=()), "unused", "s-unused", HOUR_MS)
     assert world.do(without_groups).code == "sso-not-allowed"
 
-    send(world, UnlinkIdentity("cat", CORP.id), "root")
+    send_ok(world, UnlinkIdentity("cat", CORP.id), "root")
 
     assert is_blocked(world.state, "cat") == blocked
 
@@ -105,14 +104,14 @@ def test_waitlisted_user_made_staff_gets_seat_at_short_notice_from_rules_version
     world = world_at(version)
     assert world.set_rules(SpaceRules("hq", policy=Policy(notice_minutes=90))).ok
     world.booked(user="bob")
-    assert join(world, "w1").ok
+    assert join_waitlist(world, "w1").ok
     world.now_ms += HOUR_MS
     assert world.cancel("b1", user="bob").ok
-    assert status(world) == "waiting"
+    assert waitlist_status(world) == "waiting"
 
-    send(world, SetStaff("ann", ("hq",)), "root")
+    send_ok(world, SetStaff("ann", ("hq",)), "root")
 
-    assert (status(world) == "waiting") == is_waiting
+    assert (waitlist_status(world) == "waiting") == is_waiting
 
 
 @pytest.mark.parametrize(("version", "order"), [(2, ["bob", "root"]), (3, ["root", "bob"])])
@@ -122,11 +121,11 @@ def test_erasure_updates_followers_before_deputy_lists_from_rules_version_3(
     """A changed row moves to the end of its table, so the order shows which was changed first."""
     world = world_at(version)
     for user in ("ann", "bob", "root"):
-        send(world, ShowTo("everybody"), user)
-    send(world, SetDeputies(("ann",)), "bob")
-    send(world, Follow(("ann",)), "root")
+        send_ok(world, ShowTo("everybody"), user)
+    send_ok(world, SetDeputies(("ann",)), "bob")
+    send_ok(world, Follow(("ann",)), "root")
 
-    send(world, EraseAccount("hash-ann"))
+    send_ok(world, EraseAccount("hash-ann"))
 
     assert list(world.state.accounts.choices) == order
 
@@ -137,6 +136,6 @@ def test_open_registration_is_recorded_from_rules_version_5(version: int, is_nam
     assert world.do(RegisterUser("eve", "eve", "eve", "hash")).ok
     assert not is_admitted(world.state, "eve")
 
-    send(world, SetRegistration(RegistrationRule("invitation")), "root")
+    send_ok(world, SetRegistration(RegistrationRule("invitation")), "root")
 
     assert is_admitted(world.state, "eve") == is_named

@@ -22,8 +22,9 @@ from deskraft.statemachine.delivery.notifications.model import (
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS, BURST_MS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
-from tests.statemachine.support.meetings import VERA, emails, send, weekly_meeting
-from tests.statemachine.support.one_life import PROVIDER, Life
+from tests.statemachine.support.account_model import PROVIDER, Life
+from tests.statemachine.support.meetings import VERA, due_invitations, weekly_meeting
+from tests.statemachine.support.worlds import send_ok
 
 ADA = "ada@corp.example"
 
@@ -92,11 +93,11 @@ def test_correcting_an_imported_address_ends_the_reset_link() -> None:
 @pytest.mark.parametrize("entered", [ADA, "typo@corp.example"])
 def test_waiting_email_survives_a_change_of_settings_from_rules_version_5(version: int, entered: str) -> None:
     world = Life(version).world
-    send(world, SetNotifications(ADA, "en", ("confirmed",), 0))
-    send(world, ConfirmAddress(ADA))
+    send_ok(world, SetNotifications(ADA, "en", ("confirmed",), 0))
+    send_ok(world, ConfirmAddress(ADA))
     world.booked()
     booked = (world.state.index, 0), world.applied.events[0][1]
-    send(world, SetNotifications(entered, "en", ("confirmed",), 30))
+    send_ok(world, SetNotifications(entered, "en", ("confirmed",), 30))
     recipient = addressee(world.state, *booked)
     assert (recipient and recipient.address) == (ADA if version == 5 else None)
 
@@ -106,10 +107,10 @@ def test_invitations_reach_imported_members_and_no_leavers_from_rules_version_5(
     version: int, invited: tuple[str, ...]
 ) -> None:
     world = weekly_meeting(version)
-    send(world, ImportPeople((NewPerson("ada", "ada", "ada", address=ADA),)), "root")
-    send(world, SetBlocked("bob", True), "root")
-    send(world, SetAttendees("s1-0", Invitations((Invitee("ada"), Invitee("", "Bob", "bob@example.org")))))
-    assert {who for who, notice, _ in emails(world) if notice == "invited"} == {"guest", *invited}
+    send_ok(world, ImportPeople((NewPerson("ada", "ada", "ada", address=ADA),)), "root")
+    send_ok(world, SetBlocked("bob", True), "root")
+    send_ok(world, SetAttendees("s1-0", Invitations((Invitee("ada"), Invitee("", "Bob", "bob@example.org")))))
+    assert {who for who, notice, _ in due_invitations(world) if notice == "invited"} == {"guest", *invited}
     mailed = (addressee(world.state, (world.state.index, 0), event) for _, event in world.applied.events)
     assert {settings.address for settings in mailed if settings} - {VERA.email} == {ADA for _ in invited}
     # The organiser cannot tell a leaver's address from a stranger's.
@@ -122,18 +123,18 @@ def test_a_late_address_gets_the_invitations_that_are_due_from_rules_version_5(
     version: int, by_import: bool
 ) -> None:
     world = weekly_meeting(version)
-    send(world, SetNotifications("", "en", (), 0, forget=version == 5), "bob")
-    send(world, ImportPeople((NewPerson("ada", "ada", "ada", address="typo@corp.example"),)), "root")
-    send(world, ChangeSeries("s1", "", None, Invitations((Invitee("ada"), Invitee("bob")))))
-    send(world, DeclineMeeting("s1-3"), "bob")
-    emails(world)
+    send_ok(world, SetNotifications("", "en", (), 0, forget=version == 5), "bob")
+    send_ok(world, ImportPeople((NewPerson("ada", "ada", "ada", address="typo@corp.example"),)), "root")
+    send_ok(world, ChangeSeries("s1", "", None, Invitations((Invitee("ada"), Invitee("bob")))))
+    send_ok(world, DeclineMeeting("s1-3"), "bob")
+    due_invitations(world)
     if by_import:
-        send(world, ImportPeople((NewPerson("unused", "ada", "ada", address=ADA),)), "root")
+        send_ok(world, ImportPeople((NewPerson("unused", "ada", "ada", address=ADA),)), "root")
     else:
-        send(world, SetNotifications(ADA, "en", ("confirmed",), 0), "bob")
-        send(world, ConfirmAddress(ADA), "bob")
+        send_ok(world, SetNotifications(ADA, "en", ("confirmed",), 0), "bob")
+        send_ok(world, ConfirmAddress(ADA), "bob")
     due = ("ada", "invited", 0b1111) if by_import else ("bob", "invited", 0b0111)
-    assert emails(world) == ({due} if version == 5 else set())
+    assert due_invitations(world) == ({due} if version == 5 else set())
 
 
 @pytest.mark.parametrize(("version", "address"), [(4, "other@corp.example"), (5, ADA)])
@@ -170,7 +171,7 @@ def test_deleting_an_address_ends_its_reset_link_from_rules_version_5(version: i
 @pytest.mark.parametrize(("version", "code"), [(4, "ok"), (5, "email-taken")])
 def test_a_second_account_cannot_confirm_an_address_from_rules_version_5(version: int, code: str) -> None:
     world = weekly_meeting(version)
-    send(world, SetNotifications(ADA, "en", ("confirmed",), 0))
-    send(world, ConfirmAddress(ADA))
-    send(world, SetNotifications(ADA, "en", ("confirmed",), 0), "bob")
+    send_ok(world, SetNotifications(ADA, "en", ("confirmed",), 0))
+    send_ok(world, ConfirmAddress(ADA))
+    send_ok(world, SetNotifications(ADA, "en", ("confirmed",), 0), "bob")
     assert world.do(ConfirmAddress(ADA), scope="bob", session="s-bob").code == code

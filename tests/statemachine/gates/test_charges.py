@@ -31,8 +31,8 @@ from deskraft.statemachine.spaces.spaces.model import (
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
 from scripts.tools.small_limits import limited
-from tests.statemachine.gates.support.booking import LIMITS, world_at
-from tests.statemachine.support.spaces import Premises, affected
+from tests.statemachine.support.spaces import Premises, affected, premises_at
+from tests.statemachine.support.worlds import LIMITS
 
 ANN = AccountKey("ann", "", "day")
 TODAY = EPOCH_DAY + FREE_CELL // CELLS_PER_DAY
@@ -40,7 +40,7 @@ PLENTY = Lot(9)
 
 
 def selling(version: int, lot: Lot = PLENTY) -> Premises:
-    world = world_at(version)
+    world = premises_at(version)
     assert world.revise(policy=Policy(passes_required=True)).ok
     assert world.admin(AdjustPasses((Adjustment("grant", ANN, lot),))).ok
     return world
@@ -181,7 +181,7 @@ def on_day(world: Premises, booking_id: str, days: int) -> BookSeat:
 
 def paid_from_two_lots(version: int) -> Premises:
     """Book "first" with an hour that is valid for five days, and "second" with an hour that never expires."""
-    world = world_at(version)
+    world = premises_at(version)
     assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
     for lot in Lot(60, 0, 1 << 50, TODAY + 5), Lot(60):
         assert world.admin(AdjustPasses((Adjustment("grant", ANN._replace(unit="desk_hour"), lot),))).ok
@@ -235,7 +235,7 @@ def test_imported_balance_is_marked_from_rules_version_9(version: int, cause: st
 
 @pytest.mark.parametrize(("version", "parts"), [(8, MAX_SWITCHES + 9), (9, MAX_SWITCHES)])
 def test_refund_makes_a_limited_number_of_switches_from_rules_version_9(version: int, parts: int) -> None:
-    world = world_at(version)
+    world = premises_at(version)
     assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
     minutes = [Lot(1, TODAY + number, (1 << 50) + number) for number in range(MAX_SWITCHES + 8)]
     for lot in *minutes, Lot(120):
@@ -250,7 +250,7 @@ def test_refund_makes_a_limited_number_of_switches_from_rules_version_9(version:
 def test_undos_in_the_order_of_their_cancellations_restore_which_pack_paid(
     cancelled: tuple[int, int], last_slots: int
 ) -> None:
-    world = world_at(9)
+    world = premises_at(9)
     assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
     for lot in Lot(60, 0, 1 << 50, TODAY + 5), Lot(60, 0, 1 << 51, TODAY + 6), Lot(120):
         assert world.admin(AdjustPasses((Adjustment("grant", ANN._replace(unit="desk_hour"), lot),))).ok

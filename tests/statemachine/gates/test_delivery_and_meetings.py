@@ -49,11 +49,10 @@ from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, token_of
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World, new_space
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import limited
-from tests.statemachine.gates.support.accounts import world_at
-from tests.statemachine.support.bursts import events_after
-from tests.statemachine.support.groups import place
-from tests.statemachine.support.meetings import emails, send, weekly_meeting
-from tests.statemachine.support.series import WEEK
+from tests.statemachine.support.bookings import WEEK
+from tests.statemachine.support.meetings import due_invitations, weekly_meeting
+from tests.statemachine.support.spaces import put_in_zone
+from tests.statemachine.support.worlds import batched_events, send_ok, world_at
 
 REMIND_ME = SetNotifications("", "en", (), 30)
 
@@ -62,7 +61,7 @@ def world_with_room(version: int) -> World:
     world = world_at(version)
     room = SeatDetails("hq", "A1", "A1", kind="room", capacity=4)
     revision = world.state.spaces.by_id["hq"].revision
-    send(world, ChangeSeats("hq", revision, (), (room,), (), ChangeConsent("", "keep", "")), "root")
+    send_ok(world, ChangeSeats("hq", revision, (), (room,), (), ChangeConsent("", "keep", "")), "root")
     return world
 
 
@@ -76,13 +75,13 @@ def test_new_title_updates_the_organisers_calendar_from_rules_version_4(
     version: int, expected: set[tuple[str, str, int]]
 ) -> None:
     world = world_with_room(version)
-    send(world, SetNotifications("ann@example.org", "en", (), 0))
-    send(world, ConfirmAddress("ann@example.org"))
+    send_ok(world, SetNotifications("ann@example.org", "en", (), 0))
+    send_ok(world, ConfirmAddress("ann@example.org"))
     assert meet_bob(world, 0).ok
 
-    send(world, WriteNote("b0", None, "Budget"))
+    send_ok(world, WriteNote("b0", None, "Budget"))
 
-    assert emails(world) == expected
+    assert due_invitations(world) == expected
 
 
 @pytest.mark.parametrize(("limit", "size"), [("MAX_MEETINGS_PER_MEMBER", 2), ("MAX_ATTENDEES_IN_ALL", 21)])
@@ -104,10 +103,10 @@ def test_saving_unchanged_reminder_time_reschedules_only_before_rules_version_4(
     """A rescheduled reminder moves to the end of its table."""
     world = world_at(version)
     for user, booking_id, seat in (("ann", "b1", "A1"), ("bob", "b2", "A2")):
-        send(world, REMIND_ME, user)
+        send_ok(world, REMIND_ME, user)
         world.booked(booking_id, seat, user=user)
 
-    send(world, REMIND_ME)
+    send_ok(world, REMIND_ME)
 
     assert list(world.state.notifications.reminders) == order
 
@@ -131,7 +130,7 @@ def test_new_reminder_lead_time_reschedules_all_bookings_before_rules_version_4(
     ]
     assert all(outcome.ok for outcome in world.batch(*series))
 
-    send(world, REMIND_ME)
+    send_ok(world, REMIND_ME)
 
     assert len(world.state.notifications.reminders) == count
 
@@ -174,32 +173,34 @@ def test_followers_are_notified_of_hidden_zone_booking_only_before_rules_version
     version: int, notified: list[str]
 ) -> None:
     world = world_at(version)
-    send(world, PutGroup("founders", "Founders", True), "root")
-    send(world, ChangeGroup("founders", ("ann",), ()), "root")
-    assert place(world, "A1", "lab").ok
+    send_ok(world, PutGroup("founders", "Founders", True), "root")
+    send_ok(world, ChangeGroup("founders", ("ann",), ()), "root")
+    assert put_in_zone(world, "A1", "lab").ok
     assert world.set_rules(SpaceRules("hq", zones=(ZoneRules("lab", ("founders",), hidden=True),))).ok
-    send(world, ShowTo("everybody"))
-    send(world, Follow(("ann",)), "bob")
+    send_ok(world, ShowTo("everybody"))
+    send_ok(world, Follow(("ann",)), "bob")
 
     world.booked()
 
-    assert [event.user_id for event in events_after(world)] == notified
+    assert [event.user_id for event in batched_events(world)] == notified
 
 
 def world_with_meetings(version: int, count: int) -> World:
     """Create a world in which Ann has invited Bob, who gets emails, to `count` meetings in room A1."""
     world = world_with_room(version)
-    send(world, SetNotifications("bob@example.org", "en", ("affected",), 0), "bob")
-    send(world, ConfirmAddress("bob@example.org"), "bob")
+    send_ok(world, SetNotifications("bob@example.org", "en", ("affected",), 0), "bob")
+    send_ok(world, ConfirmAddress("bob@example.org"), "bob")
     assert all(meet_bob(world, number).ok for number in range(count))
-    emails(world)
+    due_invitations(world)
     return world
 
 
 def revise_room(world: World, label: str, *, retired: bool = False) -> None:
     room = SeatDetails("hq", "A1", label, kind="room", capacity=4, retired=retired)
     consent = ChangeConsent(token_of(affected_by_seat(world.state, room, world.now_ms)), "keep", "")
-    send(world, ChangeSeats("hq", world.state.spaces.by_id["hq"].revision, (), (room,), (), consent), "root")
+    send_ok(
+        world, ChangeSeats("hq", world.state.spaces.by_id["hq"].revision, (), (room,), (), consent), "root"
+    )
 
 
 def emailed_events(world: World) -> list[Event]:
@@ -247,7 +248,7 @@ def test_meeting_email_waits_for_a_pending_closure_from_rules_version_5(version:
         is_pending_at_update = set()
         for _ in range(10):
             world.now_ms += 500
-            if any(notice == "updated" for _, notice, _ in emails(world)):
+            if any(notice == "updated" for _, notice, _ in due_invitations(world)):
                 is_pending_at_update.add(bool(world.state.pending_changes.running()))
 
         assert is_pending_at_update == {is_early}
@@ -268,7 +269,7 @@ def changes_due(world: World) -> list[Changes | None]:
 def test_update_names_its_changes_from_rules_version_5(version: int, expected: Changes | None) -> None:
     world = world_with_meetings(version, 1)
 
-    send(world, WriteNote("b0", None, "Plans"))
+    send_ok(world, WriteNote("b0", None, "Plans"))
 
     assert changes_due(world) == [expected]
 
@@ -297,7 +298,7 @@ def test_owner_is_reminded_that_a_series_runs_out_from_rules_version_5(
         )
         for week in range(6)
     )
-    send(world, BookSeries("s", "FREQ=WEEKLY;COUNT=6", True, dates))
+    send_ok(world, BookSeries("s", "FREQ=WEEKLY;COUNT=6", True, dates))
     if raised:
         assert world.do(RaiseVersion(5)).ok
     for week, expected in ((0, []), (2, []), (3, reminded), (4, [])):
@@ -315,10 +316,10 @@ def test_rule_without_template_invites_members_to_single_dates_from_rules_versio
     world = world_with_room(version)
     dates = tuple(world.booking(f"b{number}", start=FREE_CELL + number * HOUR) for number in range(7))
     people = Invitations((Invitee("bob"), Invitee("", "Vera", "vera@example.org")))
-    send(world, SetNotifications("bob@example.org", "en", (), 0), "bob")
-    send(world, ConfirmAddress("bob@example.org"), "bob")
+    send_ok(world, SetNotifications("bob@example.org", "en", (), 0), "bob")
+    send_ok(world, ConfirmAddress("bob@example.org"), "bob")
 
-    send(world, BookSeries("s1", "FREQ=MONTHLY;BYMONTHDAY=1,15;COUNT=7", True, dates, "", people))
+    send_ok(world, BookSeries("s1", "FREQ=MONTHLY;BYMONTHDAY=1,15;COUNT=7", True, dates, "", people))
 
     world.batch()
     events = (event for _, _, event in world.state.feed.after((0, 0), 1_000))
@@ -336,7 +337,7 @@ def test_staff_may_set_title_of_room_but_not_of_desk_from_rules_version_6(
     first, second, third = (
         world.booking(f"b{number}", seat, FREE_CELL + number * HOUR) for number in range(3)
     )
-    send(world, BookSeries("s0", "FREQ=DAILY", True, (first,)))
+    send_ok(world, BookSeries("s0", "FREQ=DAILY", True, (first,)))
 
     for command in (
         BookFor("ann", "", "", second, subject="Budget"),

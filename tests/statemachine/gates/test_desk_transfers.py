@@ -15,8 +15,9 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.support.assignments import Office
-from tests.statemachine.support.meetings import send, weekly_meeting
+from tests.statemachine.support.meetings import weekly_meeting
+from tests.statemachine.support.spaces import FixedDeskOffice
+from tests.statemachine.support.worlds import send_ok
 
 
 @pytest.mark.parametrize("command", [TransferHoldings("bob", "ann", False, ()), DeleteAccount("bob")])
@@ -27,7 +28,7 @@ from tests.statemachine.support.meetings import send, weekly_meeting
 def test_received_desks_move_and_end_in_the_same_order_on_a_restarted_node_from_rules_version_6(
     version: int, is_restarted: bool, order: list[str], command: Command
 ) -> None:
-    world = Office()
+    world = FixedDeskOffice()
     world.state.version = 5
     assert [world.assign(), world.assign(id="f2", seat_id="A2", user_id="bob")] == ["ok", "ok"]
     assert world.admin(TransferHoldings("ann", "bob", False, ())).ok
@@ -45,11 +46,11 @@ def test_meeting_that_is_handed_over_twice_stays_paid_from_rules_version_6(
 ) -> None:
     world, key = weekly_meeting(version), AccountKey("ann", "", "room_hour")
     assert world.set_rules(SpaceRules("hq", policy=Policy(passes_required=True))).ok
-    send(world, AdjustPasses((Adjustment("grant", key, Lot(60)),)), "root")
-    send(world, CancelSeries("s1", "", ""))
-    send(world, world.booking("paid", "A2", FREE_CELL))
+    send_ok(world, AdjustPasses((Adjustment("grant", key, Lot(60)),)), "root")
+    send_ok(world, CancelSeries("s1", "", ""))
+    send_ok(world, world.booking("paid", "A2", FREE_CELL))
     for giver, receiver in ("ann", "bob"), ("bob", "root"):
-        send(
+        send_ok(
             world, TransferHoldings(giver, receiver, True, tuple(f"{receiver}{n}" for n in range(9))), "root"
         )
     assert len(world.state.bookings.upcoming_of("root", world.now_ms)) == 1

@@ -27,7 +27,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.benchmarks.worst.accounts import PROVIDER
 from scripts.tools.model.builders import DAY_MS, HOUR_MS, World
 from scripts.tools.small_limits import limited
-from tests.statemachine.gates.support.expiry_and_erasure import world_at
+from tests.statemachine.support.worlds import world_at
 
 LIMITS = "deskraft.statemachine.limits"
 

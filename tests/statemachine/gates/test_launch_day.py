@@ -4,8 +4,8 @@ import pytest
 
 from deskraft.statemachine.accounts.password_recovery.model import AskReset
 from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK, MAX_CODES_PER_OFFICE
-from tests.statemachine.support.consent import request, want
-from tests.statemachine.support.one_life import Life
+from tests.statemachine.support.account_model import Life
+from tests.statemachine.support.accounts import request_as, set_address
 
 
 @pytest.mark.parametrize(
@@ -20,4 +20,4 @@ def test_whole_office_behind_one_address_gets_its_codes_from_rules_version_7(ver
     world = Life(version).world
     for number in range(earlier):
         assert world.do(AskReset(f"r{number}", number.to_bytes(32), "", "office"), scope=f"reset:{number}").ok
-    assert request(world, "ann", want("ann@example.org", "office")) == code
+    assert request_as(world, "ann", set_address("ann@example.org", "office")) == code

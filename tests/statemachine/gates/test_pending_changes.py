@@ -4,13 +4,13 @@ import pytest
 
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules, ZoneRules
 from scripts.tools.model.builders import HOUR
-from tests.statemachine.support.approval import assert_valid
-from tests.statemachine.support.decision import TEN, Office
+from tests.statemachine.support.offices import TEN, StaffedOffice
+from tests.statemachine.support.worlds import assert_valid
 
 
 def with_shortened_request(version, start, **limits):
     """Return an office where Ann has A1 from 10:00 to 13:00, and asks for A2 for two hours from `start`."""
-    office = Office()
+    office = StaffedOffice()
     office.state.version = version
     office.booked(slots=3)
     office.put_seat("A2", zone="quiet")

@@ -9,7 +9,8 @@ from deskraft.statemachine.booking.rooms import rules
 from deskraft.statemachine.booking.rooms.model import AttendeeNotified, Invitations
 from deskraft.statemachine.booking.series.model import ChangeSeries
 from scripts.tools.model.builders import World
-from tests.statemachine.support.meetings import BOB, VERA, emails, send, weekly_meeting
+from tests.statemachine.support.meetings import BOB, VERA, due_invitations, weekly_meeting
+from tests.statemachine.support.worlds import send_ok
 
 
 def cancellations(world: World) -> int:
@@ -19,8 +20,8 @@ def cancellations(world: World) -> int:
 
 def meeting_of_three(version: int) -> World:
     world = weekly_meeting(version)
-    send(world, ChangeSeries("s1", "", None, Invitations((VERA, BOB))))
-    emails(world)
+    send_ok(world, ChangeSeries("s1", "", None, Invitations((VERA, BOB))))
+    due_invitations(world)
     return world
 
 
@@ -37,9 +38,9 @@ def test_many_removed_attendees_are_notified_by_the_next_entry_with_the_same_ema
 ) -> None:
     monkeypatch.setattr(rules, "MAX_REMOVED_AT_ONCE", most)
     world = meeting_of_three(version)
-    send(world, ChangeSeries("s1", "", "Secret", Invitations(())))
+    send_ok(world, ChangeSeries("s1", "", "Secret", Invitations(())))
     assert cancellations(world) == at_once
-    assert emails(world) == {("guest", "cancelled", 0b1111), ("bob", "cancelled", 0b1111)}
+    assert due_invitations(world) == {("guest", "cancelled", 0b1111), ("bob", "cancelled", 0b1111)}
     assert cancellations(world) == 8 - at_once
     (kept,) = world.state.meetings.by_booking["s1-0"].attendees
     assert (kept.email, kept.name, kept.status, kept.mailed, kept.withheld) == (
@@ -59,5 +60,5 @@ def test_attendee_who_is_added_again_before_the_deferred_notice_is_listed_once(
     world = meeting_of_three(gates.DEFERRED_REMOVAL_NOTICES)
     changes = (ChangeSeries("s1", "", None, Invitations(invitees)) for invitees in ((VERA,), (VERA, BOB)))
     world.batch(*(world.envelope(change, scope="ann", session="s-ann") for change in changes))
-    assert emails(world) == {("guest", "updated", 0b1111), ("bob", "updated", 0b1111)}
+    assert due_invitations(world) == {("guest", "updated", 0b1111), ("bob", "updated", 0b1111)}
     assert [entry.status for entry in world.state.meetings.by_booking["s1-0"].attendees] == ["invited"] * 2

@@ -11,7 +11,7 @@ from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, S
 from deskraft.statemachine.limits import MAX_IMPORTED_UPDATES
 from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
 from deskraft.statemachine.spaces.imports.updates import listing_of
-from tests.statemachine.support.one_life import Life
+from tests.statemachine.support.account_model import Life
 
 OLD, NEW = "ada@corp.example", "lovelace@corp.example"
 both_versions = pytest.mark.parametrize("version", [5, 6])

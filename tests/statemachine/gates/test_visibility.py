@@ -11,7 +11,7 @@ from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.versions import needed
 from scripts.tools.benchmarks.worst.accounts import PROVIDER
 from scripts.tools.model.builders import DAY_MS
-from tests.statemachine.gates.support.expiry_and_erasure import world_at
+from tests.statemachine.support.worlds import world_at
 
 
 @pytest.mark.parametrize(("version", "stored"), [(5, None), (6, OwnChoices("ann", shown_by="user"))])

@@ -1,13 +1,21 @@
-"""Shared helpers for the tests of mail."""
+"""Sends mail to a test SMTP server: single messages, or all that a `World`'s events cause."""
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
+from email.headerregistry import Address
+from pathlib import Path
 
+from deskraft.node.config.delivery import Security, Smtp
 from deskraft.node.config.keyring import Keyring
+from deskraft.node.delivery.brand import Brand
 from deskraft.node.delivery.mail.address_confirmation import AddressCodes
+from deskraft.node.delivery.mail.mime import Sender
 from deskraft.node.delivery.transports import Delivery, Result
 from deskraft.node.delivery.transports.mail import MailTransport
+from deskraft.node.delivery.transports.smtp import MailServer as Client
 from deskraft.statemachine.delivery.notifications.model import (
     ConfirmAddress,
     Language,
@@ -19,9 +27,32 @@ from deskraft.statemachine.protocol import Command
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, Received
 
+BRAND = Brand("Kanal Hub")
+SENDER = Sender(Address("Дески, Инк.", "desk", "example.org"), "demo", BRAND)
+MAIL = b"From: desk@example.org\r\nTo: ann@example.com\r\nSubject: x\r\n\r\n.leading dot\r\n"
 SECRET = Keyring(["a secret of the tests that is long enough to be one"])
 SINK = Sink("mail", "mail", "active", None, (0, 0), 0, 0, "1.0")
 ALL: tuple[MailKind, ...] = ("confirmed", "moved", "cancelled", "released", "affected", "promoted")
+
+
+def smtp_settings(
+    server: MailServer, security: Security = "none", ca_file: Path | None = None, **others: str
+) -> Smtp:
+    return Smtp("127.0.0.1", server.port, security, "desk@example.org", ca_file=str(ca_file or ""), **others)
+
+
+@asynccontextmanager
+async def smtp_client(given: Smtp) -> AsyncIterator[Client]:
+    client = Client(given, "desk@example.org")
+    try:
+        yield client
+    finally:
+        await client.close()
+
+
+async def send_sample_mail(given: Smtp) -> Result:
+    async with smtp_client(given) as client:
+        return await client.send("ann@example.com", MAIL)
 
 
 @dataclass

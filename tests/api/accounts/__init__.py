@@ -1,0 +1,1 @@
+"""Tests of accounts: registration, sign-in, second factors, tokens, groups and privacy."""

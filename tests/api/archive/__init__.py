@@ -1,0 +1,1 @@
+"""Tests of reading bookings that have moved to the archive."""

@@ -1,0 +1,1 @@
+"""Tests of booking a seat, and of everything that can then happen to the booking."""

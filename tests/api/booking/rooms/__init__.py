@@ -1,0 +1,1 @@
+"""Tests of meeting rooms, their attendees and the invitations."""

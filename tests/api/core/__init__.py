@@ -1,0 +1,1 @@
+"""Tests of HTTP, routing, caching and the limits that apply to every request."""

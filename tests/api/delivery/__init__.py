@@ -1,0 +1,1 @@
+"""Tests of events, emails, calendars, push messages and webhooks."""

@@ -1,0 +1,1 @@
+"""Tests of importing and exporting tables of seats, people and bookings."""

@@ -1,0 +1,27 @@
+"""Finds the installed reverse proxies, and sends requests through them."""
+
+from __future__ import annotations
+
+import asyncio
+
+import aiohttp
+
+from scripts.tools.servers.installed import program
+from scripts.tools.servers.proxies import path_of
+
+PATIENCE_SECONDS = 60.0
+SLOW_SECONDS = 4.0  # Longer than the proxies' timeout for ordinary requests.
+
+
+def installed(name: str) -> str:
+    return path_of(name) or program(name)
+
+
+async def status_of(people: aiohttp.ClientSession, method: str, path: str) -> int:
+    """Send a request once. Fail if it takes half of the proxies' long timeout."""
+    async with (
+        asyncio.timeout(PATIENCE_SECONDS / 2),
+        people.request(method, path, headers={"Idempotency-Key": "key"}) as answer,
+    ):
+        await answer.read()
+        return answer.status
