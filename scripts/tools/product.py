@@ -12,7 +12,8 @@ DEPENDENCIES = "scripts/requirements/run.txt"
 PAGE = ("api/web", "api/web_bundle.py", "api/static_site.py")
 SERVER = ("api", "deskraft", "node", "statemachine", DEPENDENCIES)
 SERVER_AND_CLIENT = (*SERVER, "client")
-SIMULATED = ("node", "statemachine", "api/delivery/events", DEPENDENCIES)
+SIMULATOR = tuple(f"scripts/tools/{name}" for name in ("simulator", "checkers", "members", "model"))
+SIMULATED = ("node", "statemachine", "api/delivery/events", DEPENDENCIES, *SIMULATOR)
 CONSENSUS = (  # This includes the journal and the snapshots.
     "node/raft",
     "node/storage",
@@ -49,7 +50,14 @@ OPERATIONS = (
     "client/cli/commands/cluster",
 )
 # These paths do not count as part of the folder above them. `scripts/release` rewrites `released.py`.
-SEPARATE = ("api/web", "client/cli", "deskraft/demo", "statemachine/released.py")
+SEPARATE = (
+    "api/web",
+    "client/cli",
+    "deskraft/demo",
+    "statemachine/released.py",
+    "scripts/tools/simulator/corpus.txt",
+    "scripts/tools/simulator/corpus_nightly.txt",
+)
 
 
 def digest(paths: Iterable[str], root: Path = ROOT) -> str:

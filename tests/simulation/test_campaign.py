@@ -278,6 +278,19 @@ def test_interrupted_campaign_is_saved_and_resumed(
     assert "STOPPED before the end: 2 seeds" in capsys.readouterr().out
     assert main(["--record", str(path), "--seeds", "1"]) == 0
     assert records.load(path).seeds[0].ranges == [(0, 2)]
+    assert main(["--record", str(path), "--first", "0", "--seeds", "3"]) == 0
+    assert capsys.readouterr().out.splitlines()[-1].startswith("OK: 3 seeds, 0.05 simulated hours")
+
+
+def test_fault_that_the_seed_lacks_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
+    one_seed = ["--first", "7", "--seeds", "1", "--only"]
+    last = len(World(7, Job(7, 3).settings()).plan) - 1
+    assert campaign._arguments([*one_seed, f"0,{last}"]).only == (0, last)
+    with pytest.raises(SystemExit, match="2"):
+        main([*one_seed, f"0,{last + 1}"])
+    assert (
+        f"seed 7 has no fault {last + 1}; its faults are numbered from 0 to {last}" in capsys.readouterr().err
+    )
 
 
 @pytest.mark.nightly  # Uses real processes and signals.
@@ -315,7 +328,7 @@ def test_campaign_saves_record_on_signal_and_resumes(tmp_path: Path, how: signal
     finished = subprocess.run(
         [*command, "--seeds", "1"], cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True, check=True
     )
-    assert finished.stdout.splitlines()[-1].startswith("OK: 1 seeds, ")
+    assert finished.stdout.splitlines()[-1].startswith(f"OK: {done + 1} seeds, ")
     assert records.load(path).seeds[0].ranges == [(0, done)]
 
 

@@ -19,7 +19,7 @@ class Simulator:
     def __init__(self):
         self.lucky = 0
         self.failing = None
-        self.digests = {product.CONSENSUS: "old", product.SIMULATED: "old"}
+        self.digests = dict.fromkeys([product.CONSENSUS, product.SIMULATED, product.SIMULATOR], "old")
         self.seeds = []
 
     def run_job(self, job):
@@ -59,12 +59,21 @@ def test_campaign_needs_its_seeds_and_every_failpoint(simulator, lucky, outcome)
     assert records.PUBLISHED_LONG.exists() == (outcome[0] == 0)
 
 
-def test_only_a_change_to_consensus_restarts_the_campaign(simulator):
+def test_finished_campaign_prints_its_totals_again(simulator, capsys):
+    simulator.run_long()
+    capsys.readouterr()
+    assert simulator.run_long() == (0, 0)
+    verdicts = [line for line in capsys.readouterr().out.splitlines() if line.startswith("OK")]
+    assert {line.partition(",")[0] for line in verdicts} == {"OK: 4 seeds"}
+
+
+@pytest.mark.parametrize("changed", [product.CONSENSUS, product.SIMULATOR])
+def test_only_a_change_to_consensus_or_the_simulator_restarts_the_campaign(simulator, changed):
     simulator.run_long()
     simulator.digests[product.SIMULATED] = "new"
     assert simulator.run_long() == (0, 0)
     assert records.load(records.PUBLISHED).product == "old"
-    simulator.digests[product.CONSENSUS] = "new"
+    simulator.digests[changed] = "new"
     assert simulator.run_long() == (0, 4)
     assert records.load(records.PUBLISHED).product == "new"
 

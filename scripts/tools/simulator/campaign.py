@@ -27,7 +27,7 @@ from scripts.tools.seeds import seed_of_release
 from scripts.tools.simulator import long_campaign
 from scripts.tools.simulator import record as records
 from scripts.tools.simulator.minimise import Minimiser
-from scripts.tools.simulator.nemesis.plan import make_plan
+from scripts.tools.simulator.nemesis.plan import Fault, make_plan
 from scripts.tools.simulator.report import describe, write_report
 from scripts.tools.simulator.runs import CALM_SECONDS, Job, Result, members_for, run_job
 
@@ -76,7 +76,7 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
         "--record",
         type=Path,
         metavar="FILE",
-        help="record the results in this JSON file; a change to the simulated code starts a new campaign in it",
+        help="record the results in this JSON file; a change to the simulated code or the simulator starts a new campaign in it",
     )
     parser.add_argument(
         "--report",
@@ -127,6 +127,13 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
         parser.error("--only and --trace go with --seeds 1, and without --record")
     if arguments.only is not None and arguments.first is None:
         parser.error("--only goes with --first: the numbers mean the plan of one seed")
+    if arguments.only:
+        planned = [fault.number for fault in _plan_of(_job(arguments, arguments.first))]
+        if unknown := [str(number) for number in arguments.only if number not in planned]:
+            parser.error(
+                f"--only: seed {arguments.first} has no fault {', '.join(unknown)}; "
+                f"its faults are numbered from 0 to {max(planned)}"
+            )
     return arguments
 
 
@@ -134,15 +141,21 @@ def _numbers(text: str) -> tuple[int, ...]:
     return () if text == "none" else tuple(sorted({int(word) for word in text.split(",")}))
 
 
+def _job(arguments: argparse.Namespace, seed: int) -> Job:
+    members = arguments.nodes or members_for(seed)
+    return Job(seed, members, arguments.minutes, arguments.themes, arguments.only)
+
+
+def _plan_of(job: Job) -> list[Fault]:
+    return make_plan(job.seed, job.settings(), [f"n{number + 1}" for number in range(job.members)])
+
+
 def _jobs(arguments: argparse.Namespace, record: records.Record) -> list[Job]:
     """Return the jobs to run: with `--first`, the seeds in that range that have not yet passed; otherwise `--seeds` such seeds."""
     nodes, minutes = arguments.nodes or 0, arguments.minutes
 
-    def job(seed: int) -> Job:
-        return Job(seed, nodes or members_for(seed), minutes, arguments.themes, arguments.only)
-
     def new(seed: int) -> bool:
-        return not record.has(seed, nodes, minutes) or record.failure_of(job(seed)) is not None
+        return not record.has(seed, nodes, minutes) or record.failure_of(_job(arguments, seed)) is not None
 
     if arguments.first is not None:
         seeds = [seed for seed in range(arguments.first, arguments.first + arguments.seeds) if new(seed)]
@@ -151,7 +164,7 @@ def _jobs(arguments: argparse.Namespace, record: records.Record) -> list[Job]:
     else:
         first = secrets.randbits(31)
         seeds = list(range(first, first + arguments.seeds))
-    return [job(seed) for seed in seeds]
+    return [_job(arguments, seed) for seed in seeds]
 
 
 def _ignore_interrupts() -> None:
@@ -247,7 +260,7 @@ class Campaign:
 
     def _minimised(self, result: Result, pool: Pool) -> Result:
         settings = result.job.settings()
-        plan = make_plan(result.job.seed, settings, [f"n{number + 1}" for number in range(settings.members)])
+        plan = _plan_of(result.job)
         before = [
             fault
             for fault in plan
@@ -281,13 +294,9 @@ class Campaign:
         return ""
 
     def verdict(self, prefix: str) -> str:
-        """Return the one-line summary of the campaign, starting with `prefix`."""
-        total = self.total
-        return (
-            f"{prefix}: {total.count} seeds, {total.simulated_hours:.2f} simulated hours "
-            f"({total.hours_per_cpu_hour:.0f} per CPU hour), {sum(total.faults.values())} faults, "
-            f"{len(total.violations)} violations, {records.failpoints_struck(total)}"
-        )
+        """Return the one-line summary, starting with `prefix`. With `--record`, it includes the seeds of earlier invocations."""
+        total = self.total if self._arguments.record is None else self._record
+        return f"{prefix}: {_totals(total)}"
 
 
 def _trace(job: Job, directory: Path, log_progress: Callable[[str], None]) -> None:
@@ -345,8 +354,9 @@ def _run_long(arguments: argparse.Namespace) -> int:
 
 def _totals(record: records.Record) -> str:
     return (
-        f"{record.count} seeds, {record.simulated_hours:.2f} simulated hours, "
-        f"{sum(record.faults.values())} faults, {len(record.violations)} violations, {records.failpoints_struck(record)}"
+        f"{record.count} seeds, {record.simulated_hours:.2f} simulated hours "
+        f"({record.hours_per_cpu_hour:.0f} per CPU hour), {sum(record.faults.values())} faults, "
+        f"{len(record.violations)} violations, {records.failpoints_struck(record)}"
     )
 
 
@@ -376,7 +386,9 @@ def _run(arguments: argparse.Namespace, record: records.Record, run_seed: Callab
         )
         return INTERRUPTED
     if arguments.record is not None:
-        _log_progress(f"{arguments.record}: {_totals(record)}")
+        _log_progress(
+            f"{arguments.record}: this command ran {len(jobs)} of the record's {record.count} seeds"
+        )
         if record.failpoints_never_struck:
             _log_progress(f"failpoints never struck: {', '.join(record.failpoints_never_struck)}")
     failure = campaign.failure()

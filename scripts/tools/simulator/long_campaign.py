@@ -40,8 +40,8 @@ def run_between_measurements(job: Job) -> Result:
 
 
 def resumed(stored: list[Record], first_seed: int) -> Record:
-    """Return the stored record that has come furthest, or a new one. An edit outside `product.CONSENSUS` does not start the campaign again."""
-    campaign_id = f"{product.digest(product.CONSENSUS)}-{first_seed}"
+    """Return the stored record that has come furthest. A change to consensus or to the simulator starts a new record."""
+    campaign_id = f"{product.digest(product.CONSENSUS)}-{product.digest(product.SIMULATOR)}-{first_seed}"
     simulated = product.digest(product.SIMULATED)
     matches = [record for record in stored if record.long_campaign_id == campaign_id]
     if not matches:

@@ -1,9 +1,9 @@
 """The JSON file that accumulates the results of a simulation campaign for one version of the product's code.
 
 Seeds are stored as ranges to keep the file small. A seed that has passed is not rerun, so a campaign can be interrupted at any
-time and resumed with the same command. A failed seed is rerun, because its checker may have been corrected.
+time and resumed with the same command. A failed seed is rerun, because a long campaign outlasts the fix of a rule.
 
-A change to the simulated code starts a new campaign in the same file.
+A change to the simulated code, or to the simulator and its checks, starts a new campaign in the same file.
 """
 
 from __future__ import annotations
