@@ -1,6 +1,8 @@
-"""Checks that the Russian design page names tests, records and fields that exist."""
+"""Checks that the Russian design page and the table of requirements name tests, records and fields that exist."""
 
 import re
+
+import pytest
 
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.users.model import User
@@ -13,8 +15,9 @@ DESIGN = "design.ru.md"
 RECORDS = {record.__name__: record for record in (User, Session, Space, Seat, Booking, Remembered)}
 
 
-def test_each_linked_test_exists():
-    links = re.findall(r"\[`(test_\w+)`\]\(\.\./(\S+?\.py)\)", read_page(DESIGN))
+@pytest.mark.parametrize("name", [DESIGN, "requirements.md"])
+def test_each_linked_test_exists(name):
+    links = re.findall(r"\[`(test_\w+)`\]\(\.\./(\S+?\.py)\)", read_page(name))
     assert links
     assert [link for link in links if find_definition(*link) is None] == []
 
