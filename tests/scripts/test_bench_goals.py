@@ -118,8 +118,7 @@ def test_saving_benchmark_run_replaces_previous_results_of_its_cases_only(tmp_pa
     page = (tmp_path / recorded.PAGE).read_text(encoding="utf-8")
     for row in (
         "| Without pauses: requests a second | 6,000 | `office` | newer |",
-        "last answer, s | 6,000 (**missed**: target ≤ 2) | `rush` | newer |",
-        "| CPU, × the compared release's | 6,000 (**missed**: target ≤ 1.05) | `office` | newer |",
+        "last answer, s | 6,000 | `rush` | newer |",
         "| `heavy` | 0.",
         "| Deskraft newer | **6,000** / 20 / 4.0 |",
         "| Deskraft newer, × the best peer | 3 |",

@@ -19,6 +19,8 @@ TABLES = {
     "demanding": {
         "heavy.steady.p99": "TLS, 2,000 event streams, a backup and yearly reports together: p99, ms",
         "heavy.steady.lag": "The same: longest delay of an event, s",
+        "heavy.report": "The same: slowest yearly report with its retries, s",
+        "crowd.answered": "Expensive reads answered under threefold overload, % of capacity",
         "flood.p99": "One caller keeps 100 expensive reads on the leader: p99, ms",
         "writes.member.p99": "With 100 seats, one member books and cancels 480 dates at a time: p99, ms",
     },

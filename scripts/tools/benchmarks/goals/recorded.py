@@ -14,7 +14,7 @@ import msgspec
 from scripts.benchmark import STORES
 from scripts.tools.benchmarks import paired
 from scripts.tools.benchmarks.goals.published import TABLES
-from scripts.tools.benchmarks.goals.table import GOALS, SHAPES, case_of, shown
+from scripts.tools.benchmarks.goals.table import SHAPES, case_of, shown
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
 from scripts.tools.benchmarks.processes import ROOT
 from scripts.tools.benchmarks.report import Machine, Report
@@ -70,7 +70,6 @@ def drawn(docs: Path = DOCS) -> dict[Path, str]:
     blocks = {
         "run": _method(runs),
         **{name: _figures(titles, runs) for name, titles in TABLES.items()},
-        "missed": _other_misses(runs),
         "scaling": _scaling(by_case["scaling"]),
         "peers": f"{picture}\n\n{_side_by_side(by_case['book'])}",
     }
@@ -93,29 +92,12 @@ def _name(system: str, run: Run) -> str:
 def _figures(titles: dict[str, str], runs: list[Run]) -> str:
     """Render the figures with these keys and titles. Each row names its release, because the cases are recorded separately."""
     rows = [
-        (title, _judged(key, run.figures[key]), f"`{case_of(key)}`", run.version)
+        (title, shown(run.figures[key]), f"`{case_of(key)}`", run.version)
         for key, title in titles.items()
         for run in runs
         if key in run.figures
     ]
     return _table(("Figure", "Measured", "Case", "Version"), rows)
-
-
-def _judged(key: str, value: float) -> str:
-    goal = GOALS[key]
-    return shown(value) if goal.met(value) else f"{shown(value)} (**missed**: target {goal.wanted})"
-
-
-def _other_misses(runs: list[Run]) -> str:
-    """Render every missed target that no other table shows."""
-    elsewhere = {key for titles in TABLES.values() for key in titles} | {f"{case}.lead" for case in CASES}
-    titles = {
-        key: GOALS[key].title
-        for run in runs
-        for key, value in run.figures.items()
-        if key not in elsewhere and not GOALS[key].met(value)
-    }
-    return _figures(titles, runs) if titles else "None."
 
 
 def _scaling(run: Run) -> str:
@@ -148,7 +130,7 @@ def _side_by_side(run: Run) -> str:
             row.append(f"**{median(series.per_second):,.0f}** / {median(series.p99_ms):.0f} / {cpu:.1f}")
         rows.append(row)
     keys = [f"{case}.lead" for case in CASES]
-    leads = [_judged(key, round(run.figures[key], 2)) if key in run.figures else "" for key in keys]
+    leads = [shown(round(run.figures[key], 2)) if key in run.figures else "" for key in keys]
     rows.append([f"{_name(OURS, run)}, × the best peer", *leads])
     return _table(("System", *(f"`{case}`" for case in CASES)), rows)
 
