@@ -132,6 +132,20 @@ class NodeTests(Job):
             self.status = 1
 
 
+class SkippedCheck(Job):
+    """A static check that cannot run in this checkout."""
+
+    def __init__(self, name: str, reason: str, folder: Path) -> None:
+        super().__init__(name, [], folder)
+        self.status = 0
+        self.collected = 1
+        self._outcomes["skipped"] = 1
+        self.skip_reasons[reason] = 1
+
+    def advance(self) -> bool:
+        return False
+
+
 class Lane:
     """Jobs that run one after another."""
 
@@ -155,8 +169,8 @@ def progress_line(jobs: Sequence[Job], seconds: float) -> str:
     return f"{_minutes(seconds)}  {' · '.join(parts)}"
 
 
-def verdict(jobs: Sequence[Job], warnings: Sequence[str]) -> str:
-    """Return the output of the failed jobs, a line for each job, the slow and skipped tests, the warnings and the totals."""
+def verdict(jobs: Sequence[Job]) -> str:
+    """Return the output of the failed jobs, a line for each job, the slow and skipped tests, and the totals."""
     lines = [f"=== {job.name} ===\n{job.output()}" for job in jobs if job.failed]
     for job in jobs:
         counts = f", {job.passed} passed, {job.skipped} skipped" if job.collected else ""
@@ -173,7 +187,7 @@ def verdict(jobs: Sequence[Job], warnings: Sequence[str]) -> str:
     skipped = sum(job.skipped for job in jobs)
     if skipped:
         totals += f", {skipped} skipped"
-    return "\n".join([*lines, *warnings, totals])
+    return "\n".join([*lines, totals])
 
 
 def _minutes(seconds: float) -> str:

@@ -12,10 +12,11 @@ from environment import (
     ROOT,
     SetupError,
     apt_install,
+    are_programs_required,
     ensure,
     ensure_node_modules,
     ensure_program,
-    find_chromium,
+    find_chromiums,
 )
 
 
@@ -89,13 +90,12 @@ NIGHTLY_PROGRAMS = (Program("minisign", "a release's signature", "scripts/test_a
 
 def install(programs: Sequence[Program]) -> None:
     """Install the system packages in parallel with the Python and Node.js packages. Raise `SetupError` on failure."""
-    if find_chromium():
+    if find_chromiums():
         programs = [program for program in programs if program != CHROMIUM]
-    missing = [program.package or program.name for program in programs if not shutil.which(program.name)]
     apt = ThreadPoolExecutor(1)
     try:
         # One call of apt-get is quickest, but installs nothing if one package fails. So each program is then tried alone.
-        together = apt.submit(apt_install, missing, "the tests")
+        together = apt.submit(apt_install, _missing_packages(programs), "the tests")
         installed = apt.map(
             lambda program: ensure_program(program.name, program.purpose, program.package), programs
         )
@@ -105,6 +105,12 @@ def install(programs: Sequence[Program]) -> None:
         list(installed)
     finally:
         apt.shutdown(cancel_futures=True)
+    if are_programs_required() and (missing := _missing_packages(programs)):
+        raise SetupError(f"this run may skip no test, and could not install {', '.join(missing)}")
+
+
+def _missing_packages(programs: Sequence[Program]) -> list[str]:
+    return [program.package or program.name for program in programs if not shutil.which(program.name)]
 
 
 if __name__ == "__main__":

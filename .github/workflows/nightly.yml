@@ -8,6 +8,9 @@ on:
 permissions:
   contents: read
 
+env:
+  DESKRAFT_REQUIRE_PROGRAMS: "1"  # A missing or unusable program fails its tests instead of skipping them.
+
 jobs:
   nightly:
     runs-on: ubuntu-latest

@@ -5,13 +5,13 @@ import pytest
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, date_of, day_after, open_day, set_hours, tile
 from tests.browser.conftest import browser, cluster, open_page, profiles
-from tests.browser.pages import CHROMIUM, NEEDED, log_in, row_action
+from tests.browser.pages import log_in, row_action
 from tests.browser.people import PASSWORD, Person
 
 __all__ = ["browser", "cluster", "open_page", "profiles"]
 
 DAY = date_of(day_after(3))
-pytestmark = [pytest.mark.asyncio(loop_scope="session"), pytest.mark.skipif(CHROMIUM is None, reason=NEEDED)]
+pytestmark = pytest.mark.asyncio(loop_scope="session")
 
 
 async def choose_morning(page):

@@ -5,13 +5,11 @@ arguments for `running_cluster`. Tests that control the clock use `node`, an in-
 opens each page in an empty browser context, which earlier tests may have used (see `profiles.py`).
 
 An uncaught exception, a console error or a content security policy violation fails the test at teardown. Failed API requests do
-not, because tests provoke them with taken seats and killed nodes. Without Chromium, every test here is skipped with a message.
+not, because tests provoke them with taken seats and killed nodes. If no Chromium starts, every test here is skipped with the reason.
 """
 
 from __future__ import annotations
 
-import os
-import shutil
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -27,10 +25,12 @@ from playwright.async_api import Browser, ConsoleMessage, Page, async_playwright
 from deskraft.api.app import build_app
 from deskraft.node.config.cluster_file import Config
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
+from scripts.tools.servers.installed import unavailable
 from tests.api.conftest import CHEAP, CONFIG, PASSWORD, SECRET, Node, _Server, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica
 from tests.browser.assertions import WAIT_MS
-from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, Scheme, goto_as
+from tests.browser.chromium import NoChromiumError, launch_first_usable, quickest_first
+from tests.browser.pages import LOCALES, VIEWPORTS, Scheme, goto_as
 from tests.browser.profiles import Profiles
 
 # Prefix of Chromium's console message for a request that got an error status or no response.
@@ -71,26 +71,22 @@ OpenPage = Callable[..., Awaitable[Page]]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark the browser tests: session event loop (the browser is shared across modules), skip without Chromium, 90 s timeout."""
+    """Mark the browser tests: session event loop (the browser is shared across modules) and a 90 s timeout."""
     for item in items:
         if Path(__file__).parent in item.path.parents:
             item.add_marker(pytest.mark.asyncio(loop_scope="session"), append=False)
-            item.add_marker(pytest.mark.skipif(CHROMIUM is None, reason=NEEDED))
             item.add_marker(pytest.mark.timeout(90))
 
 
 @pytest_asyncio.fixture(scope="package", loop_scope="session")
 async def browser() -> AsyncIterator[Browser]:
-    """Yield Chromium, preferably its headless shell, which opens a page with a fifth of the full browser's CPU time."""
-    async with (
-        async_playwright() as playwright,
-        await playwright.chromium.launch(
-            executable_path=shutil.which("chromium-headless-shell") or CHROMIUM,
-            chromium_sandbox=os.getuid() != 0,  # The sandbox does not work for root.
-            args=OPTIONS,
-        ) as launched,
-    ):
-        yield launched
+    async with async_playwright() as playwright:
+        try:
+            launched = await launch_first_usable(playwright, quickest_first(), OPTIONS)
+        except NoChromiumError as error:
+            unavailable(str(error))
+        async with launched:
+            yield launched
 
 
 @pytest.fixture(scope="package")

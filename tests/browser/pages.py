@@ -12,11 +12,8 @@ from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import Locator, Page, Route, ViewportSize
 from yarl import URL
 
-from scripts.environment import find_chromium
 from tests.browser.assertions import expect
 
-CHROMIUM = find_chromium()
-NEEDED = "no Chromium on this machine (apt-get install chromium)"
 Scheme = Literal["light", "dark"]
 LOCALES = {"ru": "ru-RU", "en": "en-GB", "en-US": "en-US"}
 VIEWPORTS: dict[str, ViewportSize] = {

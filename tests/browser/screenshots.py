@@ -11,7 +11,6 @@ from __future__ import annotations
 import argparse
 import asyncio
 import io
-import os
 import re
 import sys
 import tempfile
@@ -27,6 +26,7 @@ from playwright.async_api import Browser, Page, StorageState, async_playwright, 
 from deskraft.api.sample_texts import SAMPLE_LOGIN
 from deskraft.demo import SAMPLE_PASSWORD_FILE, stored_password
 from deskraft.demo.world import CLOSED_AFTER_DAYS
+from scripts.environment import find_chromiums
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
@@ -37,7 +37,8 @@ from scripts.tools.cluster.cluster import (
 )
 from tests.browser import animation
 from tests.browser.booking import bar, date_of, day_after, set_hours
-from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, log_in
+from tests.browser.chromium import NoChromiumError, launch_first_usable
+from tests.browser.pages import LOCALES, VIEWPORTS, log_in
 from tests.browser.people import PASSWORD, Person
 from tests.browser.world import CLUSTER, World
 
@@ -283,16 +284,15 @@ async def take_demo(browser: Browser, folder: Path) -> int:
 
 
 async def main(folder: Path, *, only_animation: bool) -> int:
-    """Make the pictures. Return exit code 0, or 1 if Chromium is missing or a size limit is exceeded."""
-    if CHROMIUM is None:
-        print(f"scripts/screenshots: {NEEDED}", file=sys.stderr)
-        return 1
+    """Make the pictures. Return exit code 0, or 1 if no Chromium starts or a size limit is exceeded."""
     expect.set_options(timeout=WAIT_MS)
     size = 0
     async with async_playwright() as playwright:
-        browser = await playwright.chromium.launch(
-            executable_path=CHROMIUM, chromium_sandbox=os.getuid() != 0
-        )
+        try:
+            browser = await launch_first_usable(playwright, find_chromiums())
+        except NoChromiumError as error:
+            print(f"scripts/screenshots: {error}", file=sys.stderr)
+            return 1
         if not only_animation:
             with tempfile.TemporaryDirectory(prefix="screenshots-") as name:
                 async with running_cluster(Path(name), **CLUSTER) as cluster:

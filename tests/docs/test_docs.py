@@ -19,6 +19,7 @@ import pytest
 
 from scripts import make_api_samples
 from scripts.tools.chaos import recorded
+from scripts.tools.servers.installed import require_clone
 from tests.docs.support.repository import DOCS, PAGES, ROOT, TOP_LEVEL, read_page
 
 _FENCED = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
@@ -34,9 +35,8 @@ def anchors(text: str) -> set[str]:
 
 def test_repository_root_has_only_expected_entries() -> None:
     """Only files tracked by git count, so generated and ignored files do not matter."""
-    listed = subprocess.run(["git", "ls-files"], cwd=ROOT, capture_output=True, text=True, check=False)
-    if listed.returncode:
-        pytest.skip(f"git does not tell: {listed.stderr.strip()}")
+    require_clone()
+    listed = subprocess.run(["git", "ls-files"], cwd=ROOT, capture_output=True, text=True, check=True)
     assert {line.partition("/")[0] for line in listed.stdout.splitlines()} == TOP_LEVEL
 
 

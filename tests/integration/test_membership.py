@@ -10,7 +10,6 @@ import json
 import random
 import shutil
 import time
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -32,11 +31,6 @@ from scripts.tools.cluster.load import Load, under_load
 from scripts.tools.cluster.raw import Raw, slot
 from scripts.tools.ports import free_ports
 from scripts.tools.seeds import seed_of_run
-
-pytestmark = pytest.mark.skipif(
-    find_spec("deskraft.node.raft.membership_changes") is None,
-    reason="node/raft/membership_changes.py is not there yet: the core cannot change members",
-)
 
 WRITERS = 4
 SOME_ANSWERS = 40

@@ -7,6 +7,7 @@ from __future__ import annotations
 import shutil
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner, Result
@@ -17,12 +18,13 @@ from deskraft.node.backup import recovery
 from deskraft.node.backup.recovery import UnfitError, best_survivor
 from deskraft.node.backup.verify import examine_directories
 from deskraft.node.errors import StorageError
+from deskraft.node.raft import time_leap
 from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, check_admission
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from scripts.tools.model.builders import DAY_MS
+from scripts.tools.model.builders import DAY_MS, NOW_MS
 from tests.node.support.data_directories import (
     SEATS,
     SEGMENT_BYTES,
@@ -38,6 +40,12 @@ FIVE = Configuration(
     "f1",
     (*SEATS, *(MemberEntry(f"n{i}", f"h:{7000 + i}", f"h:{8000 + i}", True, f"{i:032x}") for i in (4, 5))),
 )
+
+
+@pytest.fixture(autouse=True)
+def clock_of_the_data(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The directories have a fixed date, and recovery treats data that is far behind the machine's clock differently."""
+    monkeypatch.setattr(time_leap, "time", SimpleNamespace(time_ns=lambda: NOW_MS * 1_000_000))
 
 
 def test_survivor_with_longest_log_is_chosen(tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ import tomllib
 import yaml
 
 from scripts.tools.cluster.cluster import ROOT
+from scripts.tools.servers.installed import program
 
 
 def test_git_for_windows_changes_no_script_or_fixture(tmp_path):
@@ -18,7 +19,7 @@ def test_git_for_windows_changes_no_script_or_fixture(tmp_path):
         (tmp_path / name).write_bytes(content)
     shutil.copy(ROOT / ".gitattributes", tmp_path)
     for command in ("init", "add .", "checkout-index --all --prefix=clone/"):
-        git = ["git", "-c", "core.autocrlf=true", *command.split()]
+        git = [program("git"), "-c", "core.autocrlf=true", *command.split()]
         subprocess.run(git, cwd=tmp_path, env={"PATH": os.environ["PATH"]}, check=True)
     assert {name: (tmp_path / "clone" / name).read_bytes() for name in files} == files
 

@@ -18,6 +18,7 @@ def test_lighthouse_and_mutants_run_only_on_demand() -> None:
         "variants",
         "documents",
         "tests",
+        "stock",
         "chaos",
         "api",
         "simulation",

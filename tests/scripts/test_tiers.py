@@ -50,7 +50,7 @@ def verdict_of(jobs, tmp_path, monkeypatch):
 
     def run(tier):
         command = [sys.executable, "-m", "pytest", "-p", "tests.tiers", f"--tier={tier}", str(tmp_path)]
-        return jobs.verdict([finished(jobs.Job.pytest(tier, command, tmp_path))], []).splitlines()
+        return jobs.verdict([finished(jobs.Job.pytest(tier, command, tmp_path))]).splitlines()
 
     return run
 
@@ -73,7 +73,7 @@ def test_second_tier_runs_the_marked_tests_and_shows_their_failures(verdict_of):
 
 def test_check_that_exits_with_an_error_counts_as_a_failure(jobs, tmp_path):
     checks = [finished(jobs.Job(name, [name], tmp_path)) for name in ("true", "false")]
-    assert jobs.verdict(checks, []).splitlines()[-1] == "1 passed, 1 failed"
+    assert jobs.verdict(checks).splitlines()[-1] == "1 passed, 1 failed"
 
 
 @pytest.mark.parametrize(
@@ -89,4 +89,12 @@ def test_javascript_tests_are_counted_and_must_exist(jobs, tmp_path, pattern, to
         test.skip("skipped", () => {});
     """)
     job = finished(jobs.NodeTests("scripts", str(tmp_path / pattern), tmp_path))
-    assert jobs.verdict([job], []).splitlines()[-1] == totals
+    assert jobs.verdict([job]).splitlines()[-1] == totals
+
+
+def test_check_that_cannot_run_is_a_skip_with_its_reason(jobs, tmp_path):
+    check = finished(jobs.SkippedCheck("layers", "no links", tmp_path))
+    assert jobs.verdict([check]).splitlines()[1:] == [
+        "NOT JUDGED, 1 skipped: no links",
+        "0 passed, 0 failed, 1 skipped",
+    ]

@@ -9,16 +9,16 @@ import pytest
 from mypy.main import process_options
 
 from scripts.tools.cluster.cluster import ROOT
+from scripts.tools.servers.installed import require_clone
 
 
 @pytest.fixture
 def listed() -> set[Path]:
     """Return the Python files that git tracks, excluding the tests."""
+    require_clone()
     output = subprocess.run(
-        ["git", "ls-files", "-z", "*.py", ":!tests"], cwd=ROOT, capture_output=True, text=True, check=False
+        ["git", "ls-files", "-z", "*.py", ":!tests"], cwd=ROOT, capture_output=True, text=True, check=True
     )
-    if output.returncode:
-        pytest.skip(f"git does not tell: {output.stderr.strip()}")
     return {ROOT / name for name in filter(None, output.stdout.split("\0")) if (ROOT / name).exists()}
 
 

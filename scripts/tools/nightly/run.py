@@ -55,6 +55,7 @@ parts (--only) that run to their end, however long it takes:
   variants    the tests that ./scripts/test leaves out: more languages, devices and requests, and seeds that once showed a defect
   documents   the commands of every page, and clients generated from the OpenAPI document
   tests       the randomised tests, with fresh seeds and at their full length
+  stock       the first tier as an ordinary user, in an export without git, years ahead and in a far time zone
 
 parts that share the remaining time, half a minute each at least:
   chaos       faults on real processes, as ./scripts/chaos
@@ -226,6 +227,11 @@ def _tests(part: Part, given: Time) -> None:
     _pytest(part, given, *BY_FILE, *drawing("integration"))
 
 
+def _stock(part: Part, given: Time) -> None:
+    if _run(part, given, "scripts.tools.nightly.stock_machine"):
+        part.findings.append(f"{part.summary} | log: {given.folder / 'stock.log'}")
+
+
 def _page(part: Part, given: Time) -> None:
     if _run(part, given, "scripts.tools.nightly.first_visit"):
         part.findings.append(part.summary)
@@ -246,6 +252,7 @@ PARTS: dict[str, tuple[float, Callable[[Part, Time], None]]] = {
     "variants": (0, _variants),
     "documents": (0, _documents),
     "tests": (0, _tests),
+    "stock": (0, _stock),
     "page": (0, _page),
     "mutants": (0.2, _mutants),
     "chaos": (0.2, _chaos),

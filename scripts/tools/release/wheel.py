@@ -46,7 +46,7 @@ def copy_source(source: Path) -> Path:
         if (ROOT / name).is_symlink():
             copy.symlink_to((ROOT / name).readlink())
         elif (ROOT / name).exists():
-            copy.write_bytes((ROOT / name).read_bytes())
+            shutil.copy(ROOT / name, copy)
     return source
 
 

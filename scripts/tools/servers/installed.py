@@ -1,26 +1,42 @@
 """Locates the system programs that tests need.
 
-`scripts/test` installs them where it can. If a program is missing but its package could be installed, the test fails, so that a
-full test run cannot skip it unnoticed. Otherwise (another OS, or no root access) the test is skipped with the reason.
+A test whose program is missing or unusable is skipped with the reason. In the project's own CI it fails instead, so that a full
+run cannot skip it unnoticed.
 """
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
+from typing import NoReturn
 
 import pytest
 
+from scripts.environment import ROOT, are_programs_required
+
+
+def unavailable(reason: str) -> NoReturn:
+    """Skip the running test, or fail it in the project's own CI."""
+    if are_programs_required():
+        pytest.fail(reason, pytrace=False)
+    pytest.skip(reason)
+
 
 def program(name: str, package: str = "") -> str:
-    """Return the program's path, or fail or skip the test if it is missing. `package` is its Debian package, if named differently."""
-    found = shutil.which(name)
-    if found is not None:
-        return found
-    package = package or name
-    if os.geteuid() == 0 and shutil.which("apt-cache"):
-        known = subprocess.run(["apt-cache", "show", package], capture_output=True, check=False)
-        if known.returncode == 0:
-            pytest.fail(f"{name} is missing and can be installed: apt-get install {package}")
-    pytest.skip(f"{name} is missing, and so is the right or the package to install it")
+    """Return the path of a program that the test needs. `package` is its Debian package, if named differently."""
+    path = shutil.which(name)
+    if path is None:
+        unavailable(f"{name} is missing. On Debian and Ubuntu: sudo apt-get install {package or name}")
+    return path
+
+
+def require_clone() -> None:
+    """Continue only in a clone that git can read. An export may lie inside another repository, which does not count."""
+    if not (ROOT / ".git").exists():
+        unavailable("this folder is not a git clone, so git cannot list the project's files")
+    check = subprocess.run(
+        [program("git"), "rev-parse"], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    if check.returncode:
+        first_line = check.stderr.partition("\n")[0]
+        unavailable(f"git cannot read this clone: {first_line}")

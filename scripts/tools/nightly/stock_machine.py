@@ -1,0 +1,79 @@
+"""Runs the README's test command under the conditions of somebody else's machine.
+
+The first tier runs as an ordinary user, in an export without `.git`, with no git on the PATH, with the clock years ahead and in a
+far time zone. The exit status is that of `./scripts/test`, or 2 if these conditions cannot be set up.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from scripts.tools.release.wheel import copy_source
+
+# Root's own Python may lie in a folder that other users cannot read.
+SYSTEM_PROGRAMS = ("/usr/local/bin", "/usr/bin", "/bin")
+ORDINARY_USER = "nobody"
+TIME_ZONE = "Pacific/Kiritimati"  # UTC+14, where the date differs from UTC's for most of the day.
+YEARS_AHEAD = 9
+FAKE_CLOCK = {
+    "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+    "FAKETIME_FORCE_MONOTONIC_FIX": "0",  # See `scripts/tools/chaos/faults/stage.py`.
+}
+INSTALL = "import sys; sys.path.insert(0, 'scripts'); import programs; programs.install([])"
+
+
+def link_programs_except_git(folder: Path) -> None:
+    """Fill `folder` with links to the system's programs."""
+    folder.mkdir()
+    for directory in filter(os.path.isdir, SYSTEM_PROGRAMS):
+        for program in Path(directory).iterdir():
+            link = folder / program.name
+            if not program.name.startswith("git") and not link.is_symlink():
+                link.symlink_to(program)
+
+
+def environment_of(home: Path) -> dict[str, str]:
+    """Return the user's environment. It keeps the settings with which pip and npm reach their registries."""
+    inherited = {
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith(("DESKRAFT_", "PYTHON", "XDG_"))
+    }
+    return inherited | {"HOME": str(home), "PATH": str(home / "bin"), "TZ": TIME_ZONE}
+
+
+def run_first_tier(home: Path) -> int:
+    """Export the working tree into `home`, and run its first tier there."""
+    export = copy_source(home / "deskraft")
+    link_programs_except_git(home / "bin")
+    environment = environment_of(home)
+    as_user = []
+    if os.geteuid() == 0:
+        subprocess.run(["chown", "--recursive", "--no-dereference", ORDINARY_USER, home], check=True)
+        as_user = ["setpriv", f"--reuid={ORDINARY_USER}", "--regid=65534", "--clear-groups"]
+    # The installation needs the real clock, because the registries' certificates expire.
+    installation = subprocess.run(
+        [*as_user, "python3", "-c", INSTALL], cwd=export, env=environment, check=False
+    )
+    if installation.returncode:
+        print("The installation for an ordinary user failed. On Debian and Ubuntu, it needs python3-venv")
+        return 2
+    command = [*as_user, "faketime", "-m", "-f", f"+{YEARS_AHEAD}y", "./scripts/test"]
+    return subprocess.run(command, cwd=export, env=environment | FAKE_CLOCK, check=False).returncode
+
+
+def main() -> int:
+    if shutil.which("faketime") is None:
+        print("faketime is missing. On Debian and Ubuntu: sudo apt-get install faketime")
+        return 2
+    with tempfile.TemporaryDirectory(prefix="stock-") as home:
+        return run_first_tier(Path(home))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
