@@ -1,7 +1,5 @@
 """Browser tests of a customer's way to her ticket on a small phone: the suggested desk, the plan, and what is left out."""
 
-import re
-
 import pytest
 
 from tests.api.conftest import PASSWORD
@@ -244,21 +242,35 @@ async def test_back_closes_move_then_the_ticket_and_then_leaves_book(node, open_
     await expect(page.get_by_role("heading", level=1)).to_have_text("History")
 
 
-def luminance(colour):
-    """Return the relative luminance, as WCAG 2 defines it, of a colour such as `rgb(1, 2, 3)`."""
-    channels = [int(number) / 255 for number in re.findall(r"\d+", colour)]
+# Returns the red, green and blue of one of a shape's colours, whatever notation the style uses.
+CHANNELS = """(shape, property) => {
+    const pen = document.createElement("canvas").getContext("2d");
+    pen.fillStyle = getComputedStyle(shape)[property];
+    pen.fillRect(0, 0, 1, 1);
+    return [...pen.getImageData(0, 0, 1, 1).data.slice(0, 3)];
+}"""
+
+
+async def luminance(page, desk, colour):
+    """Return the relative luminance, as WCAG 2 defines it, of the "fill" or "stroke" of the first such desk."""
+    channels = await page.locator(f".book-desk{desk} rect").first.evaluate(CHANNELS, colour)
     red, green, blue = (
-        value / 12.92 if value <= 0.04045 else ((value + 0.055) / 1.055) ** 2.4 for value in channels
+        value / 12.92 if value <= 0.04045 else ((value + 0.055) / 1.055) ** 2.4
+        for value in (channel / 255 for channel in channels)
     )
     return 0.2126 * red + 0.7152 * green + 0.0722 * blue
 
 
-async def test_free_and_taken_desks_contrast_on_the_dark_plan(node, open_page):
+async def test_free_desks_differ_from_taken_and_chosen_ones_on_the_dark_plan(node, open_page):
+    """An outline sets a free desk apart from a taken one. Only the chosen desk has a bright fill."""
     await draw_plan(node)
     await booked(node, await node.user("bob"), "A3", MONDAY, 9)
     page = await open_book_as_visitor(node, open_page, "hq", MONDAY, device="phone", scheme="dark")
-    desks = [
-        page.locator(f".book-desk[data-state={state}]:not(.chosen) rect").first for state in ("free", "taken")
-    ]
-    free, taken = [luminance(await desk.evaluate("desk => getComputedStyle(desk).fill")) for desk in desks]
-    assert (free + 0.05) / (taken + 0.05) >= 3
+    free = "[data-state=free]:not(.chosen)"
+    outline, taken = (
+        await luminance(page, free, "stroke"),
+        await luminance(page, "[data-state=taken]", "fill"),
+    )
+    assert (outline + 0.05) / (taken + 0.05) >= 3
+    chosen, fill = await luminance(page, ".chosen", "fill"), await luminance(page, free, "fill")
+    assert (chosen + 0.05) / (fill + 0.05) >= 4.5
