@@ -19,11 +19,11 @@ from tests.browser.support.front_desk import act_on_booking, booking_row, open_b
 
 WORDS: dict[str, Any] = {
     "en": {
-        "desk": "Front desk", "book": "New booking", "send": "Book", "late": "not checked in", "here": "checked in", "move": "Move",
+        "desk": "Front desk", "book": "New booking", "send": "Book", "begun": "in progress", "here": "checked in", "move": "Move",
         "back": "Undo", "absent": "no-show",
     },
     "ru": {
-        "desk": "Ресепшен", "book": "Новая бронь", "send": "Забронировать", "late": "без отметки", "here": "на месте", "move": "Перенести",
+        "desk": "Ресепшен", "book": "Новая бронь", "send": "Забронировать", "begun": "идёт", "here": "на месте", "move": "Перенести",
         "back": "Вернуть", "absent": "неявка",
     },
 }  # fmt: skip
@@ -50,7 +50,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
         await expect(grid.get_by_role("button", name="alice")).to_be_visible()
         await assert_accessible(page)
         await page.get_by_role("button", name="List", exact=True).click()
-    await expect(booking_row(page, "alice")).to_contain_text(words["late"])
+    await expect(booking_row(page, "alice")).to_contain_text(words["begun"])
 
     await act_on_booking(page, "alice", "here")
     await expect(booking_row(page, "alice")).to_have_attribute("data-state", "here")
@@ -187,6 +187,18 @@ async def test_form_clears_chosen_desk_if_it_is_not_free_for_new_duration(
     await form.locator("[name=slots]").select_option("1")
     await expect(form.locator("[name=seat]")).to_have_value("A3")
     await expect(form.locator("p.warn")).to_have_count(0)
+
+
+async def test_missing_check_in_is_amber_only_where_check_in_is_required(
+    node: Node, open_page: OpenPage
+) -> None:
+    page = await open_busy_desk(node, open_page, "desk?as=list")
+    await expect(booking_row(page, "alice").locator("[data-act=absent]")).to_be_attached()
+    await expect(page.locator(".desk .warn")).to_have_count(0)
+    await expect(page.locator(".desk")).not_to_contain_text("not checked in")
+    await called(node, await node.admin(), "/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 60})
+    await expect(booking_row(page, "alice").locator(".warn")).to_contain_text("not checked in")
+    await expect(page.locator(".desk")).to_contain_text("not checked in: 2")
 
 
 async def test_undo_of_no_show_restores_started_booking(node: Node, open_page: OpenPage) -> None:

@@ -1,8 +1,9 @@
-"""Browser tests of first-load performance, and of pages that stay open during a cluster upgrade."""
+"""Browser tests of the demo's first screens, of first-load performance, and of pages that stay open during a cluster upgrade."""
 
 from __future__ import annotations
 
 import asyncio
+import io
 import json
 import re
 from collections.abc import AsyncIterator
@@ -13,19 +14,24 @@ import pytest
 import pytest_asyncio
 import yaml
 from msgspec.structs import replace
+from PIL import Image
 from playwright.async_api import Browser, Page, Route
 
+from deskraft import AsyncClient
 from deskraft.api.app import SERVICES
 from deskraft.api.delivery.events.hub import EventHub
+from deskraft.api.sample_texts import SAMPLE_LOGIN
 from deskraft.demo import SAMPLE
 from deskraft.demo.world import furnish
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
+from tests.browser import layout
 from tests.browser.assertions import expect
+from tests.browser.booking import bar, date_of, day_after
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock
-from tests.browser.pages import log_in
+from tests.browser.pages import goto_as, log_in
 from tests.browser.people import PASSWORD, Person
 
 DEMO = yaml.safe_load(SAMPLE.read_text(encoding="utf-8"))
@@ -122,7 +128,7 @@ class Wire:
 @pytest_asyncio.fixture(scope="module", loop_scope="session")
 async def demo(cluster: ProcessCluster) -> str:
     """Fill the cluster with the demo's sample office and return a node's URL."""
-    await furnish(cluster.urls, ADMIN_LOGIN, ADMIN_PASSWORD)
+    await furnish(cluster.urls, ADMIN_LOGIN, ADMIN_PASSWORD, PASSWORD)
     return cluster.urls[0]
 
 
@@ -154,6 +160,82 @@ async def test_first_visit_to_demo_stays_within_network_and_layout_shift_budgets
     await expect(page.locator(".plan-view image")).to_be_visible()
     shifts = await page.evaluate("shifts")
     assert sum(each["value"] for each in shifts) <= MAX_SHIFT, shifts
+
+
+@pytest.mark.parametrize(
+    ("login", "language", "height"),
+    # A browser's own bars leave about 650 px of a screen that is 768 px high.
+    [("", "ru", 650), (SAMPLE_LOGIN, "ru", 768), pytest.param("", "en", 768, marks=pytest.mark.nightly)],
+)
+async def test_whole_plan_and_book_button_fit_a_laptop(
+    demo: str, open_page: OpenPage, login: str, language: str, height: int
+) -> None:
+    page = await open_page("about:blank", language=language)
+    await page.set_viewport_size({"width": 1366, "height": height})
+    url = f"{demo}/#/book?space=hq&date={date_of(day_after(1))}&hours=20:00-21:00"
+    await (goto_as(page, url, login, PASSWORD) if login else page.goto(url))
+    await expect(bar(page).locator(".main")).to_be_in_viewport(ratio=1)
+    assert await page.evaluate(layout.SCRIPT, {}) == []
+    drawing, card = await page.locator(".plan-sheet").bounding_box(), await bar(page).bounding_box()
+    assert drawing["y"] + drawing["height"] <= height
+    assert drawing["x"] + drawing["width"] <= card["x"]
+    assert drawing["width"] > 500, "the desks' names stay readable"
+
+
+async def test_dark_plan_has_a_legend_and_no_white_sheet(demo: str, open_page: OpenPage) -> None:
+    page = await open_page("about:blank", scheme="dark")
+    async with page.expect_response(lambda response: "/picture" in response.url):
+        await page.goto(f"{demo}/#/book?date={date_of(day_after(1))}")
+    await expect(page.locator(".book-plan .book-legend li")).to_have_text(["free", "taken", "yours"])
+    await page.locator(".plan-view image").evaluate("(drawing) => drawing.decode()")
+    picture = Image.open(io.BytesIO(await page.locator(".plan-sheet").screenshot())).convert("L")
+    assert sum(picture.histogram()[200:]) < 0.02 * picture.width * picture.height
+
+
+@pytest.mark.parametrize("device", ["desktop", "phone"])
+async def test_no_toast_covers_the_suggested_desk_or_book(
+    demo: str, open_page: OpenPage, device: str
+) -> None:
+    """The first screen has no toast. The toast of a cancellation stands above the plan, and so above the bar."""
+    page = await open_page(f"{demo}/#/book?date={date_of(day_after(2))}", device=device)
+    await expect(page.locator(".book-desk.chosen")).to_be_visible()
+    assert await page.evaluate(layout.SCRIPT, {}) == []
+    assert await page.locator(".toast").count() == 0
+    await page.locator("#try").click()
+    await expect(page.locator("#account")).to_be_visible()
+    await bar(page).locator(".main").click()
+    await page.locator(".ticketed footer .danger").click()
+    await expect(page.locator(".book-map")).to_be_visible()
+    toast, plan = await page.locator(".toast").bounding_box(), await page.locator(".book-map").bounding_box()
+    assert toast["y"] + toast["height"] <= plan["y"]
+
+
+async def test_checklist_says_that_it_counts_the_finished_tasks(demo: str, open_page: OpenPage) -> None:
+    page = await open_page("about:blank", language="ru")
+    await goto_as(page, f"{demo}/#/admin/spaces", ADMIN_LOGIN, ADMIN_PASSWORD)
+    await expect(page.locator("[data-task]")).to_have_count(8)
+    done = await page.locator("[data-task][data-done=true]").count()
+    await expect(page.locator(".setup-checklist > summary")).to_contain_text(f"готово {done} из 8")
+
+
+async def test_administrator_is_asked_to_invite_no_sample_person(
+    demo: str, cluster: ProcessCluster, open_page: OpenPage
+) -> None:
+    page = await open_page("about:blank")
+    await goto_as(page, f"{demo}/#/admin/people", ADMIN_LOGIN, ADMIN_PASSWORD)
+    await expect(page.locator("[data-person=sample-alisa]")).to_be_visible()
+    await expect(page.locator("main :is(.warn, [data-newcomers], [data-act=invite]):visible")).to_have_count(
+        0
+    )
+    async with AsyncClient(cluster.urls) as client:
+        await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        await client.import_table("people", "login\nnewcomer")
+    await page.reload()
+    await expect(page.locator("[data-newcomers]")).to_contain_text("1 person")
+    await expect(page.locator("[data-person=newcomer]")).to_contain_text("Not invited")
+    await expect(page.locator("main .warn")).to_have_count(0)
+    await page.locator("[data-newcomers] [data-act=invite]").click()
+    await expect(page.get_by_role("dialog", name="newcomer")).to_be_visible()
 
 
 async def test_first_visit_to_timeline_stays_within_network_budget(node: Node, open_page: OpenPage) -> None:

@@ -11,16 +11,15 @@ from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock
 from tests.browser.pages import VIEWPORTS, assert_accessible, log_out
 
-FREE = "[data-state=free]"
 HINTS = 5
 
 
-async def test_demo_tour_is_offered_once_and_can_be_reopened(
+async def test_demo_tour_opens_from_its_tab_and_can_be_reopened(
     node: Node, replica: FakeReplica, open_page: OpenPage
 ) -> None:
     replica.cluster = "demo"
     page = await open_page(str(node.client.make_url("/")))
-    await page.get_by_role("button", name="Show me").click()
+    await page.get_by_role("link", name="Demo tour").click()
     for number in range(1, HINTS + 1):
         hint = page.get_by_role("region", name=f"Tip {number} of {HINTS}")
         await expect(hint).to_be_visible()
@@ -28,10 +27,7 @@ async def test_demo_tour_is_offered_once_and_can_be_reopened(
         await assert_accessible(page, within="#tour, .tour-at" if number > 1 else "")
         await hint.get_by_role("button", name="Next" if number < HINTS else "Done").click()
     await expect(page.locator("#tour, .tour-at")).to_have_count(0)
-    await page.reload()
-    await expect(page.locator(FREE).first).to_be_visible()
-    await expect(page.locator(".toast")).to_have_count(0)
-    await page.evaluate("location.hash = '#/tour'")
+    await page.get_by_role("link", name="Demo tour").click()
     await expect(page.locator("#tour")).to_be_visible()
     await page.keyboard.press("Escape")
     await expect(page.locator("#tour")).to_have_count(0)
@@ -47,12 +43,12 @@ async def test_visitor_tries_demo_as_member_from_tour_header_and_dialog(
     page = await open_page("about:blank")
     await set_clock(page, node)
     await page.goto(str(node.client.make_url("/")))
-    await page.get_by_role("button", name="Show me").click()
+    await page.get_by_role("link", name="Demo tour").click()
     for _ in range(HINTS):
         await page.locator("#tour .main").click()
     await page.get_by_role("button", name="See rooms as a member").click()
     await expect(page.locator("[data-room]")).to_have_count(2)
-    await expect(page.locator("#tour")).to_have_count(0)
+    await expect(page.locator("#tour, #nav [data-view=tour]")).to_have_count(0)
     await log_out(page)
     await page.locator("#try").click()
     await expect(page.locator("#who")).to_have_text("sample-marta")

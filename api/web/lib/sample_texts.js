@@ -9,3 +9,6 @@ export const translated = (value, language = document.documentElement.lang) =>
   pairs.length && value && !(value instanceof Blob)
     ? JSON.parse(JSON.stringify(value), (_, each) => pairOf.get(each)?.[Number(language === "ru")] ?? each)
     : value;
+
+/** Return whether a user is one of the demo's fictional people (deskraft/demo/world.py). */
+export const isSample = ({ login }) => pairs.length > 0 && login.startsWith("sample-");

@@ -12,7 +12,7 @@ import { button, empty, toast } from "../../lib/ui.js";
 import { check, field, form, frame, href, importLink, t } from "./common.js";
 import { invitations } from "./invitations.js";
 import { chips, person } from "./person.js";
-import { invitePeople, newcomersCard } from "./personal_invitations.js";
+import { invitePeople, isAwaited, newcomersCard } from "./personal_invitations.js";
 
 const PAUSE_MS = 250; // debounce delay for the search field
 
@@ -41,7 +41,7 @@ function personRow(who, redraw) {
       who.email ?? (who.display_name && who.login),
       who.groups.map((group) => group.name).join(", "),
       chips(who),
-      who.joined === false && !who.blocked_at && rowActions(nameOf(who), [invite]),
+      isAwaited(who) && rowActions(nameOf(who), [invite]),
     ],
     { data: { person: who.login } },
   );

@@ -9,6 +9,7 @@ import { MAX_PAGE } from "../../lib/facts.js";
 import { apiLanguage, translate } from "../../lib/i18n.js";
 import { allPages } from "../../lib/pages.js";
 import { api } from "../../lib/requests.js";
+import { isSample } from "../../lib/sample_texts.js";
 import { nameOf } from "../../lib/session.js";
 import { nearMoment } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
@@ -16,6 +17,9 @@ import { copyField, field, form, showOnce, t } from "./forms.js";
 
 const MAX_LISTED = 50; // with more links than this, the dialog offers only the CSV download
 const MAX_COUNTED = 1000;
+
+/** Return whether a user has yet to join. Nobody waits for the demo's sample people. */
+export const isAwaited = (person) => person.joined === false && !person.blocked_at && !isSample(person);
 
 /**
  * Invite the given users, or by default all who have not joined and have no valid invitation. Shows the links that were
@@ -74,7 +78,10 @@ export function newcomersCard(onInvited = () => {}) {
   const node = el("section", { class: "card stack", hidden: true, data: { newcomers: "" } });
   const action = (name, userIds, kind) => {
     const invite = async () => {
-      if (userIds && !(await confirmDialog(t("newcomers.againHint"), { confirm: t("newcomers.again") })))
+      if (
+        name === "again" &&
+        !(await confirmDialog(t("newcomers.againHint"), { confirm: t("newcomers.again") }))
+      )
         return;
       await invitePeople(userIds);
       await Promise.all([redraw(), onInvited()]);
@@ -84,10 +91,16 @@ export function newcomersCard(onInvited = () => {}) {
   const redraw = () =>
     load(node, async () => {
       const query = { joined: "no", blocked: "no" };
-      const { items: people, cut } = await allPages("/api/v1/admin/users", query, MAX_COUNTED / MAX_PAGE);
+      const { items, cut } = await allPages("/api/v1/admin/users", query, MAX_COUNTED / MAX_PAGE);
+      const people = items.filter(isAwaited);
       const isComplete = !cut;
       const invited = people.filter((person) => person.invitation).map((person) => person.id);
       const uninvited = people.length - invited.length;
+      // Without a list, the server would invite the sample people too.
+      const toInvite =
+        isComplete && items.some(isSample)
+          ? people.filter((person) => !person.invitation).map((person) => person.id)
+          : null;
       const summary = [
         t(isComplete ? "newcomers.count" : "newcomers.many", { count: people.length }),
         isComplete && uninvited > 0 && invited.length > 0 && t("newcomers.uninvited", { count: uninvited }),
@@ -100,7 +113,7 @@ export function newcomersCard(onInvited = () => {}) {
         el(
           "div",
           { class: "row" },
-          (uninvited > 0 || !isComplete) && action("invite", null, "main"),
+          (uninvited > 0 || !isComplete) && action("invite", toInvite, "main"),
           invited.length > 0 && action("again", invited, ""),
         ),
       );

@@ -90,4 +90,4 @@ function begin() {
   draw();
 }
 
-export default { title: "tour.offer", path: "tour", needs: "nobody", hidden: true, show };
+export default { title: "tour.offer", path: "tour", needs: "nobody", show };
