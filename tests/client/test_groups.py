@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.client.fake import FakeNode, no_content, ok, problem
 from tests.client.support.samples import ANN, HQ, MANAGED, SPACE, USERS, space_change
 from tests.client.support.shell import Shell, stdout_of
@@ -144,3 +146,36 @@ def test_cli_shows_the_users_warnings_after_an_empty_response(deskraft: Shell, n
     node.on(f"GET {USERS}/u-1", ok(ANN), ok(ANN | {"warnings": [warning]}))
     node.on(f"POST {USERS}/u-1/limits", no_content)
     assert "Warning: annie pays days." in deskraft("user", "limit", "annie", "hq", "--passes-required").stderr
+
+
+LATER = {"later_minutes": 90, "later_switch": False}
+LATER_POLICY = SPACE["policy"] | {"horizon_days": None, "later_unset": None} | LATER
+
+
+@pytest.mark.parametrize(
+    ("command", "changed"), [("bar annie --lift", {}), ("limit annie hq --gap-minutes 5", {"gap_minutes": 5})]
+)
+def test_limits_of_later_release_survive_change_of_user(deskraft, node, command, changed):
+    entry = {"space_id": "hq", "policy": LATER_POLICY} | LATER
+    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
+    node.on(f"GET {USERS}/u-1", ok(ANN | {"limits": {"policies": [entry], "barred": None} | LATER}))
+    node.on(f"POST {USERS}/u-1/limits", ok({}))
+    stdout_of(deskraft("user", *command.split()))
+    expected = {"policies": [entry | {"policy": LATER | changed}], "barred": None} | LATER
+    assert node.asked(f"POST {USERS}/u-1/limits")[0].body == expected
+
+
+@pytest.mark.parametrize("name", ["attic", "other"])
+def test_rules_of_later_release_survive_change_of_same_or_other_entry(deskraft, node, name):
+    stored = {
+        "group_policies": [{"group": {"id": "attic", "name": "A"}, "policy": LATER_POLICY} | LATER],
+        "zone_rules": [ATTIC | LATER],
+        "seat_fields": [{"id": "attic", "name": "A", "kind": "flag", "unit": None, "options": []} | LATER],
+    }
+    node.on(f"GET {HQ}", ok(MANAGED | {"space": SPACE | stored}))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    stdout_of(deskraft("space", "policy", "hq", "--group", name, "--gap-minutes", "5"))
+    stdout_of(deskraft("space", "zone", "hq", name, "--passes-required"))
+    stdout_of(deskraft("space", "field", "hq", name, "--name", "B"))
+    entries = [seen.body[key][0] for key, seen in zip(stored, node.asked(f"PATCH {HQ}"), strict=True)]
+    assert all(LATER.items() <= entry.items() for entry in (*entries, entries[0]["policy"]))

@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import datetime
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
 import click
-from msgspec.structs import asdict, replace
+import msgspec
+from msgspec.structs import asdict
 
-from deskraft.client.accounts import Barred, OwnLimits, OwnPolicy
+from deskraft.client.accounts import Barred, OwnLimits
 from deskraft.client.cli import completion, context, hints
-from deskraft.client.cli.commands.spaces.policy_options import NO_LIMITS, format_warnings, limit_options
+from deskraft.client.cli.commands.spaces.policy_options import format_warnings, limit_options
+from deskraft.client.cli.commands.spaces.write_back import Json, policy_entry_body, with_limits, without_unset
 from deskraft.client.models import PolicyWarning
 
 if TYPE_CHECKING:
@@ -39,14 +42,8 @@ def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None)
     if bool(changes) == as_others:
         raise click.UsageError("name a limit, such as --weekly-minutes 2400, or --as-others")
 
-    def change(before: OwnLimits) -> OwnLimits:
-        current_policy = next(
-            (own_policy.policy for own_policy in before.policies if own_policy.space_id == space_id),
-            NO_LIMITS,
-        )
-        others = [own_policy for own_policy in before.policies if own_policy.space_id != space_id]
-        updated = [] if as_others else [OwnPolicy(space_id, replace(current_policy, **changes))]
-        return replace(before, policies=[*others, *updated])
+    def change(before: Json) -> Json:
+        return before | {"policies": with_limits(before["policies"], "space_id", space_id, changes)}
 
     message = "the default limits" if as_others else "individual limits"
     _limit(who, change, f"{who} has {message} in {space_id}.")
@@ -74,17 +71,21 @@ def bar(who: str, begins: str | None, ends: str | None, lift: bool) -> None:
         raise click.UsageError("give --from and --until, or --lift")
     barred = None if lift else Barred(_instant(begins), _instant(ends))
     message = "can have a seat at any time" if lift else f"has no seat from {begins} until {ends}"
-    _limit(who, lambda before: replace(before, barred=barred), f"{who} {message}.")
+    _limit(who, lambda before: before | {"barred": msgspec.to_builtins(barred)}, f"{who} {message}.")
 
 
-def _limit(who: str, change: Callable[[OwnLimits], OwnLimits], message: str) -> None:
+def _limit(who: str, change: Callable[[Json], Json], message: str) -> None:
     async def work(client: Client) -> tuple[OwnLimits, list[PolicyWarning]]:
         user_id = await client.people.find(who)
-        limits = change((await client.people.user(user_id)).limits)
+        path = f"/api/v1/admin/users/{quote(user_id, safe='')}"
+        stored = (await client.send("GET", path, None, Json)).get("limits", {})
+        limits = change({"policies": [], "barred": None} | stored)
+        policies = [policy_entry_body(entry) for entry in limits["policies"]]
+        body = without_unset(limits) | {"policies": policies, "barred": limits["barred"]}
         warnings: list[PolicyWarning] = []
-        await client.people.set_limits(user_id, limits, on_warning=warnings.append)
+        await client.send_for_warnings("POST", f"{path}/limits", body, warnings.append)
         # The response leaves out `desks-by-day` if that is the only warning.
-        return limits, warnings or (await client.people.user(user_id)).warnings
+        return msgspec.convert(limits, OwnLimits), warnings or (await client.people.user(user_id)).warnings
 
     limits, warnings = context.run(work, explain=hints.advise)
     result = asdict(limits) | {"warnings": warnings} if warnings else limits
