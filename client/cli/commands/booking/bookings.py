@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +11,7 @@ import click
 import msgspec
 
 from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
-from deskraft.client.cli.commands.booking import lost_refunds
+from deskraft.client.cli.commands.booking import lost_refunds, own_seat
 from deskraft.client.cli.pass_amounts import shortfall_text
 from deskraft.client.cli.people import named
 from deskraft.client.errors import NoNodeAnswers, Refused
@@ -242,7 +243,11 @@ def book(
                 if refused.code == "seat-taken" and number < len(candidates):
                     continue  # The seat was taken since it was suggested, so try the next suggestion.
                 spaces.update(await _spaces_if_any(client))
-                raise
+                if refused.code != "seat-taken" or guest is not None:
+                    raise
+                searched = [space for space in spaces.values() if candidate_space in (None, space.id)]
+                wanted = own_seat.wanted_in(searched, candidate_seat, date, time, slots, part)
+                raise await own_seat.explained(client, refused, wanted, user_id, login) from None
         if not context.wants_json():
             spaces.update(await _spaces_if_any(client))
         return booking
@@ -311,14 +316,18 @@ def _explain(
 
     def command(place: Alternative) -> str:
         line = f"deskraft book {place.seat_id} {place.starts_at:%Y-%m-%d %H:%M} --space {place.space_id}"
-        return line + hints.slots_option(slots) + whom
+        length = slots
+        if not time and (space := spaces.get(place.space_id)):  # A part of the day was asked for.
+            length = (place.ends_at - place.starts_at) // timedelta(minutes=space.slot_minutes)
+        return line + hints.slots_option(length) + whom
 
+    is_own = own_seat.advise(refused)
     if refused.alternatives:
         terminal.echo("Free instead:", err=True)
         hints.offer(refused.alternatives, spaces, command)
     else:
         hints.advise(refused, date=date, space=space_option)
-    if refused.code == "seat-taken" and not whom and time:
+    if refused.code == "seat-taken" and not (whom or is_own) and time:
         line = f"deskraft waitlist join {seat} {date} {time}{space_option}"
         terminal.echo(f"Or wait for it: {line}{hints.slots_option(slots)}{context.server_option()}", err=True)
 

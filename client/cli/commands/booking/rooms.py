@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 import click
 
 from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.cli.commands.booking import own_seat
 from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
@@ -186,9 +187,17 @@ def book(
                 wish, rule, whole=False, subject=title, attendees=invitees, language=language
             )
         place = offer.space_id, offer.seat_id, offer.starts_at, offer.slots
-        return await client.rooms.book(*place, subject=title, attendees=invitees, language=language)
+        try:
+            return await client.rooms.book(*place, subject=title, attendees=invitees, language=language)
+        except Refused as refused:
+            wanted = own_seat.Wanted(offer.space_id, offer.seat_id, date, offer.starts_at, offer.ends_at)
+            raise await own_seat.explained(client, refused, wanted) from None
 
-    result = context.run(work, explain=_advise_times if seat_id is None else hints.advise)
+    def advise(refused: Refused) -> None:
+        if not own_seat.advise(refused):
+            hints.advise(refused)
+
+    result = context.run(work, explain=_advise_times if seat_id is None else advise)
     if isinstance(result, Booking):
         _show("Booked", result)
     else:
