@@ -25,7 +25,7 @@ from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.person import StaffOptions
 from deskraft.api.spaces.imports.plans import ROWS_A_TURN, Ledger, Plan, first_lines
-from deskraft.api.spaces.imports.reader.errors import LineError, too_many_rows
+from deskraft.api.spaces.imports.reader.errors import LineError, size_advice, too_many_rows
 from deskraft.api.spaces.imports.reader.opening import open_table
 from deskraft.api.spaces.imports.reader.sandbox import MAX_WORKBOOK_SECONDS
 from deskraft.api.spaces.imports.reader.table import Row, Table
@@ -126,7 +126,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         fresh = False
         if plans[0].ledger.errors:
             raise TableRefusedError(plans[0].ledger.errors, table.reading())
-        return _bounded(plans[0].command)
+        return _bounded(plans[0].command, body.what)
 
     outcome = await execute_resolved(context, body, command, "not-found")
     if not isinstance(outcome.result, Imported):
@@ -168,7 +168,7 @@ async def _reviewed(
         # A multi-day row expands into several bookings, which can exceed the limit.
         entries = list(review.entries())
         if len(entries) > MAX_IMPORTED:
-            review.errors.append(too_many_rows(1, MAX_IMPORTED, has_jobs=True).view())
+            review.errors.append(too_many_rows(1, MAX_IMPORTED, size_advice(body.what)).view())
         elif sum(_is_update(replica.state, entry) for entry in entries) > MAX_IMPORTED_UPDATES:
             detail = f"one request can change at most {MAX_IMPORTED_UPDATES} accounts: send the file as an import job"
             review.errors.append(LineView(1, "too-many-rows", detail, str(MAX_IMPORTED_UPDATES)))
@@ -185,7 +185,7 @@ async def _reviewed(
             raise TableRefusedError(review.errors, table.reading())
         command, entries = review.command(entries)
         outcome = await context.execute(
-            _bounded(command),
+            _bounded(command, body.what),
             scope=identity.user_id,
             key=context.idempotency_key(),
             body=body,
@@ -215,10 +215,10 @@ def _is_update(state: State, entry: Entry) -> bool:
     return entry.action != imports.UNCHANGED or state.version < gates.LISTINGS_UNCOUNTED
 
 
-def _bounded(command: ImportCommand | ImportAssignments) -> ImportCommand | ImportAssignments:
+def _bounded(command: ImportCommand | ImportAssignments, what: What) -> ImportCommand | ImportAssignments:
     if not fits_one_entry(command):
         raise ApiError(
-            "body-too-large", "There is too much text in the table for one request: send it as an import job."
+            "body-too-large", f"There is too much text in the table for one request: {size_advice(what)}."
         )
     return command
 
@@ -242,7 +242,7 @@ async def read_table(
     options = options_of(body)
     if len(source) > MAX_FILE_BYTES:
         megabytes = str(MAX_FILE_BYTES // 2**20)
-        detail = f"one request takes a file of up to {megabytes} MiB: send it as an import job"
+        detail = f"one request takes a file of up to {megabytes} MiB: {size_advice(what)}"
         raise TableRefusedError([LineView(1, "file-too-large", detail, megabytes)], None)
 
     def read() -> tuple[Table, list[Row]]:
@@ -306,7 +306,7 @@ async def _in_turns(
         # A multi-day row expands into several bookings, which can exceed the limit.
         if len(items) > MAX_IMPORTED:
             ledger.errors.append(
-                too_many_rows(ledger.sent[MAX_IMPORTED].line, MAX_IMPORTED, has_jobs=True).view()
+                too_many_rows(ledger.sent[MAX_IMPORTED].line, MAX_IMPORTED, size_advice(body.what)).view()
             )
             break
     return Plan(ImportBookings(tuple(items), meetings=tuple(meetings), paid=body.paid), ledger)

@@ -14,6 +14,7 @@ from deskraft.api.spaces.imports.person import StaffOptions
 from deskraft.api.spaces.imports.reader.decoding import is_encoding
 from deskraft.api.spaces.imports.reader.table import Options
 from deskraft.api.spaces.imports.reader.times import Order
+from deskraft.api.spaces.imports.reader.vocabulary import JobWhat
 from deskraft.api.spaces.spaces.schemas import ConsentBody
 
 MAX_FILE_BYTES = 1024 * 1024  # Size of a file that is imported in one request.
@@ -135,7 +136,7 @@ class ImportBody(Body, frozen=True, omit_defaults=True):
 class ImportJobBody(Body, frozen=True, omit_defaults=True):
     """A new import job: the table type and size of its file, and the options for reading it."""
 
-    what: Literal["people", "seats", "bookings"]
+    what: JobWhat
     size: Annotated[int, Meta(ge=1, le=2**53, description="The size of the file, in bytes.")]
     dry_run: Annotated[bool, Meta(description="Stop after the validation; the job can be started then.")] = (
         False

@@ -109,7 +109,7 @@ def parse(task: Task, data: bytes, emit: Callable[[WorkerMessage], None]) -> Non
         table = open_table(data, task.what, task.options, task.max_unpacked_bytes)
         expected = table.least_rows()
         if expected > task.max_rows:
-            raise too_many_rows(1, task.max_rows, has_jobs=False)
+            raise too_many_rows(1, task.max_rows, "split it")
         _scan(table, task.max_rows, lambda rows: emit(Progress(min(rows, expected) // 2, expected)))
         done = 0
         for rows in _batches(task, table.rows()):

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from typing import get_args
+
 from msgspec import UNSET
 
+from deskraft.api.spaces.imports.reader.vocabulary import JobWhat, What
+from deskraft.statemachine.limits import MAX_SPECIAL_DAYS
 from deskraft.wire.problems import LineView
 
 MAX_VALUE_CHARACTERS = 100  # The most characters of a cell that an error message quotes.
@@ -47,9 +51,17 @@ class LineError(ValueError):
         )
 
 
-def too_many_rows(line: int, max_rows: int, *, has_jobs: bool) -> LineError:
+def size_advice(what: What) -> str:
+    """Return what to do with a table that is too large for one request."""
+    if what in get_args(JobWhat):
+        return "send it as an import job"
+    if what == "closures":
+        return f"split it, and give consecutive days as one row: a space has at most {MAX_SPECIAL_DAYS} such date ranges"
+    return "split it"
+
+
+def too_many_rows(line: int, max_rows: int, advice: str) -> LineError:
     """Return the error for a table with more than `max_rows` rows."""
-    advice = "send it as an import job" if has_jobs else "split it"
     return LineError(
         line, "too-many-rows", f"a table can have at most {max_rows} rows: {advice}", str(max_rows)
     )

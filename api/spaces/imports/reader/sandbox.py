@@ -47,7 +47,7 @@ class SandboxedWorkbook:
     child exits, and raises `LineError`.
     """
 
-    def __init__(self, data: bytes, max_rows: int) -> None:
+    def __init__(self, data: bytes, max_rows: int, advice: str) -> None:
         # Check the size first, which rejects most bad files without starting a process.
         open_archive(data, MAX_UNPACKED_BYTES).close()
         command = [
@@ -70,7 +70,7 @@ class SandboxedWorkbook:
             raise sheet_too_large() from None
         if result.error is not None:
             raise LineError(*result.error)
-        self._sheets, self._max_rows = result.sheets, max_rows
+        self._sheets, self._max_rows, self._advice = result.sheets, max_rows, advice
         self.sheets, self.hidden_sheets = list(result.sheets), result.hidden_sheets
         self.hidden_rows = {name: sheet.hidden_rows for name, sheet in result.sheets.items()}
 
@@ -80,7 +80,7 @@ class SandboxedWorkbook:
         for line, cells in sheet.rows:
             yield line, [cell if isinstance(cell, str) else Cell(*cell) for cell in cells]
         if sheet.is_truncated:
-            raise too_many_rows(sheet.rows[-1][0], self._max_rows, has_jobs=True)
+            raise too_many_rows(sheet.rows[-1][0], self._max_rows, self._advice)
 
     def least_rows(self, name: str) -> int:
         """Return a lower bound on the number of non-empty rows in a sheet."""

@@ -27,7 +27,7 @@ from deskraft.api.spaces.imports.reader.columns import (
     rivals_of,
 )
 from deskraft.api.spaces.imports.reader.delimited import Record
-from deskraft.api.spaces.imports.reader.errors import LineError, shortened, too_many_rows
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened, size_advice, too_many_rows
 from deskraft.api.spaces.imports.reader.layout import Layout
 from deskraft.api.spaces.imports.reader.omissions import Omissions
 from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS, What, meaning
@@ -219,7 +219,8 @@ class Table:
         for line, cells in self._data():
             self.row_count += 1
             if self.row_count > max_rows:
-                raise too_many_rows(line, max_rows, has_jobs=max_rows == MAX_IMPORTED)
+                advice = size_advice(self.what) if max_rows == MAX_IMPORTED else "split it"
+                raise too_many_rows(line, max_rows, advice)
             self._layout.learn(line, cells)
             self._check_rivals(rivals, cells)
             if line in self.hidden_rows:

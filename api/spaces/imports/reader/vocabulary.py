@@ -20,6 +20,7 @@ from importlib.resources import files
 from typing import Literal
 
 What = Literal["people", "seats", "bookings", "closures", "passes", "assignments"]
+JobWhat = Literal["people", "seats", "bookings"]  # The tables that an import job takes.
 
 _SPACE = (
     "space_id, space, coworking, schedule, area, коворкинг, пространство, площадка, планировщик, корпус, "

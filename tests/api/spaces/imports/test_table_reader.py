@@ -70,6 +70,34 @@ def test_malformed_file_is_rejected_with_line_and_code(source, line, code):
 
 
 @pytest.mark.parametrize(
+    ("source", "name"),
+    [
+        ("\ufeffBEGIN:VCALENDAR\r\nVERSION:2.0\r\nEND:VCALENDAR\r\n".encode("utf-16-le"), "iCalendar"),
+        ("begin:vcard\nFN:Ada\nend:vcard\n", "vCard"),
+        ('[\n  {"login": "ada"}\n]', "JSON"),
+        ('<?xml version="1.0"?>\n<Workbook/>', "XML"),
+    ],
+    ids=lambda value: str(value)[:12],
+)
+def test_file_of_another_format_is_named(source, name):
+    with pytest.raises(LineError, match=f"this file is {name}"):
+        read_table(source, "closures")
+
+
+@pytest.mark.parametrize(
+    ("what", "header", "advice"),
+    [
+        ("people", "login", "send it as an import job"),
+        ("closures", "first", "split it, and give consecutive days as one row"),
+        ("passes", "login,amount,unit", "split it"),
+    ],
+)
+def test_long_table_is_sent_to_import_job_only_if_one_takes_it(what, header, advice):
+    with pytest.raises(LineError, match=f"at most 1000 rows: {advice}"):
+        read_table(header + "\n2027-01-01" * 1_001, what)
+
+
+@pytest.mark.parametrize(
     ("text", "line"),
     [
         ("seat;starts_at;ends_at\r\nA1;01.12.2026 9:00;01.12.2026 13:00\r\n;;\r\n ; ;\r\n", 2),
