@@ -67,6 +67,29 @@ async def test_shorthand_endpoints_can_book_cancel_and_list_booking_history(node
     assert len((await (await node.get("/history", token)).json())["items"]) == 1
 
 
+async def test_shorthand_cancel_records_reason(node: Node) -> None:
+    token = await node.user()
+    booking_id = (await (await node.post(BOOKINGS, AT_TEN, token)).json())["id"]
+    assert (await node.post("/cancel", {"booking_id": booking_id, "reason": "ill"}, token)).status == 200
+    steps = await (await node.get(f"{BOOKINGS}/{booking_id}/history", token)).json()
+    assert steps["items"][-1]["reason"] == "ill"
+
+
+@pytest.mark.parametrize(
+    ("start", "status"),
+    [
+        ("T10:00:00+03:00", 200),
+        ("T10:00+0300", 200),
+        ("T10:00:00.000+03", 200),
+        ("T10:00:00", 422),
+        ("+10:00", 422),
+    ],
+)
+async def test_offset_in_query_needs_no_encoding(node: Node, start: str, status: int) -> None:
+    path = f"/api/v1/spaces/hq/cost?seat_id=A1&starts_at=2026-12-01{start}"
+    assert (await node.get(path, await node.user())).status == status
+
+
 async def test_book_endpoint_requires_space_id_only_if_seat_id_is_ambiguous(node: Node) -> None:
     token = await node.user()
     body: dict[str, Any] = {"seat": "D1", "date": "2026-12-01", "time": "10:00"}
