@@ -51,7 +51,7 @@ class WebhooksView(Struct, frozen=True):
     """All webhooks."""
 
     items: list[WebhookView]
-    next: None
+    next: Annotated[str | None, Meta(description="Always null, because the list has one page.")]
 
 
 class WebhookTestView(Struct, frozen=True):

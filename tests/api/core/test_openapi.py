@@ -161,3 +161,21 @@ def test_workbooks_are_documented_as_binary_and_before_csv() -> None:
         assert list(content)[-2:] == [XLSX_TYPE, CSV_TYPE]
         assert content[XLSX_TYPE]["schema"] == {"type": "string", "format": "binary"}
         assert content[CSV_TYPE]["schema"] == {"type": "string"}
+
+
+def test_no_schema_has_null_as_its_only_type() -> None:
+    """OpenAPI Generator's `typescript-fetch` imports a missing model `Null` for such a schema."""
+
+    def only_null(value: Any, path: str) -> list[str]:
+        if isinstance(value, list):
+            return [found for item in value for found in only_null(item, path)]
+        if not isinstance(value, dict):
+            return []
+        options = value.get("anyOf", [value])
+        if all(option.get("type") in ("null", ["null"]) for option in options) and not path.endswith(
+            "/anyOf"
+        ):
+            return [path]
+        return [found for key, item in value.items() for found in only_null(item, f"{path}/{key}")]
+
+    assert only_null(DOCUMENT, "") == []
