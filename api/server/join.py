@@ -35,6 +35,7 @@ from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft.membership import Configuration, ConfigurationAt, MemberEntry, Verdict, why_stopped
 from deskraft.node.transport.certificates import trusting
 from deskraft.wire.cluster import ClusterStatus
+from deskraft.wire.learners import stays_learner
 
 EXIT_FAILED = 1
 EXIT_USAGE = 2
@@ -123,8 +124,23 @@ async def _registered(config: Config, node_id: str, data_dir: Path) -> JoinFile 
         member = membership.configuration.by_id.get(node_id)
         if member is not None and membership.configuration.has_cluster_id:
             servers = tuple(f"{scheme}://{api}" for api in apis for scheme in _schemes(config))
-            return JoinFile(member_address(node_id, member.raft, member.api), servers)
+            return JoinFile(
+                member_address(node_id, member.raft, member.api),
+                servers,
+                is_restored_learner(node_id, data_dir),
+            )
     return None
+
+
+def is_restored_learner(node_id: str, data_dir: Path) -> bool:
+    """Return whether a restore or recovery created the data directory for a node that stays a learner. Raises JoinError."""
+    identity = _known(data_dir)
+    if identity is None or identity.birth is None:
+        return False
+    configuration = identity.birth.configuration
+    member = configuration.by_id.get(node_id)
+    # A node that joined by itself had no registered disk in its first membership.
+    return member is not None and member.incarnation != "" and stays_learner(node_id, configuration.voters)
 
 
 async def config_of(join: Join) -> Config:

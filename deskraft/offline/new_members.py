@@ -27,6 +27,7 @@ from deskraft.node.raft.membership import Configuration, ConfigurationAt
 from deskraft.node.storage import delivered_data
 from deskraft.operating_system import sync_directory_of
 from deskraft.statemachine.state import State
+from deskraft.wire.learners import TWO_VOTERS, stays_learner
 
 # The audit record that precedes every removal. The record of its completion may be missing.
 _REMOVAL = "asked-to-remove-member"
@@ -44,6 +45,7 @@ class NewMembers:
             raise click.UsageError("--host takes ID=HOST, such as n1=10.0.1.1, once for each node")
         self._source = "stored" if hosts else members
         self._out = out
+        self._listed = set(config.nodes)
         # With `out`, the data directories are made under a temporary name, and then moved into the members' folders.
         if out:
             config = replace(config, data_dir=out / f"new-{secrets.token_hex(4)}")
@@ -93,6 +95,8 @@ class NewMembers:
                 self._folders = {
                     id_: MemberFolder(path, self._out / id_, id_, self._config.cluster, apis) for id_ in nodes
                 }
+            for folder in self._folders.values():
+                folder.check_access()
         except FolderError as error:
             raise StorageError(str(error)) from None
         return self._config
@@ -119,12 +123,28 @@ class NewMembers:
                 "or confirm that list with --members listed"
             )
 
+    def _learners(self) -> set[str]:
+        """Return the ids of the chosen members that never vote. Any other stored learner votes as soon as it runs."""
+        configuration = self._config.initial_configuration.configuration
+        roles = {id_: folder.was_learner for id_, folder in self._folders.items()}
+        return {
+            id_ for id_ in configuration.by_id if stays_learner(id_, configuration.voters, roles.get(id_))
+        }
+
     def describe(self) -> Iterator[str]:
         """Yield lines that name the chosen members, and how they differ from the stored ones."""
         moved = moved_members(self._stored, self._config.nodes)
-        for member in self._config.initial_configuration.configuration.members:
-            role = "" if member.voter else ", a learner"
+        members = self._config.initial_configuration.configuration.members
+        learners = self._learners()
+        for member in members:
+            role = ""
+            if not member.voter:
+                role = (
+                    ", a learner" if member.id in learners else ", a voter once it runs (stored as a learner)"
+                )
             old = self._stored.by_id.get(member.id)
+            if member.voter and old is not None and not old.voter:
+                role = ", a voter, because cluster.yml lists it (stored as a learner)"
             change = ""
             if old is None:
                 change = "; new"
@@ -133,6 +153,16 @@ class NewMembers:
             yield f"NODE: {member.id} at {member.raft} (peers) and {member.api} (API){role}{change}"
         if left_out := sorted(self._stored.by_id.keys() - self._config.nodes.keys()):
             yield f"LEFT OUT: {', '.join(left_out)}, because cluster.yml does not list them. --members stored keeps them."
+        if len(members) - len(learners) == 2:
+            yield TWO_VOTERS
+            for id_ in sorted(self._listed - self._config.nodes.keys()):
+                yield f"If {id_} was being moved at that time, --members listed creates it too."
+
+    def half_written(self) -> str:
+        """Return what a command says if it is interrupted while it writes the members' data into empty folders."""
+        data_dir = self._config.data_dir
+        written = data_dir if self._out else ", ".join(str(data_dir / id_) for id_ in self._config.nodes)
+        return f"The new cluster may be incomplete, so start none of its nodes. Delete {written}, and repeat the command."
 
     def deliver(self) -> tuple[dict[str, object], list[str]]:
         """Write the members' folders if `--out` was given. Return the result for `--json`, and the lines for people.
@@ -150,11 +180,11 @@ class NewMembers:
             ]
         directories = []
         lines = []
+        learners = self._learners()
         try:
             list_addresses(out, config)
             for member in config.initial_configuration.configuration.members:
-                learner = False if member.voter else None
-                written = self._folders[member.id].write(member.raft, member.api, learner)
+                written = self._folders[member.id].write(member.raft, member.api, member.id in learners)
                 data = (config.data_dir / member.id).rename(delivered_data.path_in(written.path, member.id))
                 sync_directory_of(written.path)
                 directories.append(str(data))

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from deskraft.client.cli import context, terminal
+from deskraft.client.cli import context, interruption, terminal
 from deskraft.offline.options import (
     read_config,
     with_config,
@@ -26,6 +26,11 @@ if TYPE_CHECKING:
     from deskraft.node.backup.recovery import Survivor
     from deskraft.node.config.cluster_file import Config
     from deskraft.node.failed_steps import Position
+
+_HALF_RECOVERED = (
+    "The new cluster may be incomplete, so start none of its nodes. No old data was deleted: "
+    "give the ID.old-… folders in data_dir their names back, if there are any, and repeat the command."
+)
 
 
 def _positions(_context: click.Context, _option: click.Parameter, names: tuple[str, ...]) -> set[Position]:
@@ -60,6 +65,7 @@ def _positions(_context: click.Context, _option: click.Parameter, names: tuple[s
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @with_time_leap
 @context.everywhere
+@interruption.reported
 def recover(
     data_dirs: tuple[Path, ...],
     config_path: Path,
@@ -135,6 +141,7 @@ def recover(
                 hint="Nothing was changed. To continue, run the command again with --yes.",
             )
             sys.exit(context.EXIT_REFUSED)
+        interruption.note(new.half_written() if out else _HALF_RECOVERED)
         recovered = make_cluster(survivor, config, leap)
         files, next_steps = new.deliver()
     except (StorageError, OSError) as error:

@@ -13,6 +13,7 @@ from deskraft.client.cli.commands.cluster.backups import verify_members
 from deskraft.offline.options import (
     data_directories,
     key_for_backup,
+    rereadable,
     with_config,
     with_recovery_key,
     with_secret_file,
@@ -44,8 +45,8 @@ def verify(
 
     Without FILE and --data-dir, it compares the state digests of all running nodes at one log entry. With
     --data-dir it reads and replays the journal and snapshots of a stopped node, and changes nothing. A backup
-    FILE is verified with the recovery key or, if the cluster had none, with its secret file; without either it is
-    only checked for damage. The exit status is 0 if everything was verified, and 1 otherwise.
+    FILE, or - for standard input, is verified with the recovery key or, if the cluster had none, with its secret
+    file; without either it is only checked for damage. The exit status is 0 if everything was verified, and 1 otherwise.
 
     \b
     Examples:
@@ -71,12 +72,14 @@ def verify(
     else:
         assert path is not None
         try:
-            if is_format_0(path):
-                from deskraft.migration.backups import examine
+            with rereadable(path, key_path) as file:
+                if is_format_0(file):
+                    from deskraft.migration.backups import examine
 
-                reports = [examine(path)]
-            else:
-                reports = [examine_backup(path, key_for_backup(path, key_path, secret_file, config_path))]
+                    reports = [examine(file)]
+                else:
+                    reports = [examine_backup(file, key_for_backup(file, key_path, secret_file, config_path))]
+            reports[0].subject = str(path)
         except (StorageError, OSError) as error:
             reports = [Examined(str(path))]
             reports[0].faults.append(str(error))

@@ -5,10 +5,14 @@ from __future__ import annotations
 import csv
 import io
 import json
+import os
 import shutil
+import subprocess
+import sys
 from hashlib import blake2b
 from pathlib import Path
 
+import pytest
 from aiohttp import web
 
 from deskraft.node.config.keyring import Keyring
@@ -74,6 +78,24 @@ def test_backup_is_written_to_stdout(deskraft: Shell, node: FakeNode, tmp_path: 
     result = deskraft("cluster", "backup", "-")
     assert (result.exit_code, result.stdout_bytes) == (0, data)
     assert "entry 41" in result.stderr
+
+
+@pytest.mark.system
+@pytest.mark.linux
+def test_backup_onto_full_disk_gives_one_line_error(node: FakeNode) -> None:
+    node.on("GET /api/v1/cluster/backup", lambda: web.Response(body=sealed(b"DKRBACK1")))
+    command = [sys.executable, "-m", "deskraft.console", "cluster", "backup", "-", "--server", node.url]
+    with Path("/dev/full").open("wb") as full:
+        environment = os.environ | {"DESKRAFT_TOKEN": "dk_1"}
+        done = subprocess.run(command, stdout=full, stderr=subprocess.PIPE, env=environment, text=True)
+    assert (done.returncode, done.stderr.count("\n")) == (1, 1)
+    assert "No space left on device" in done.stderr
+
+
+def test_backup_does_not_replace_pipe(deskraft: Shell, tmp_path: Path) -> None:
+    os.mkfifo(tmp_path / "pipe")
+    result = deskraft("cluster", "backup", str(tmp_path / "pipe"), "--force")
+    assert (result.exit_code, "give -" in result.stderr, (tmp_path / "pipe").is_fifo()) == (2, True, True)
 
 
 def test_cluster_verify_and_receipt_compare_digests(deskraft: Shell, node: FakeNode) -> None:

@@ -304,7 +304,7 @@ def test_cluster_commands_report_rejected_requests_and_unreachable_server(
     assert result.exit_code == 1
     assert json.loads(result.stdout)["type"] == "urn:deskraft:problem:address-taken"
     result = deskraft("cluster", *ADD)
-    assert result.stderr.splitlines()[0] == "Refused: h4:8001 belongs to n2"
+    assert result.stderr.splitlines()[-2] == "Refused: h4:8001 belongs to n2"
     result = deskraft("cluster", *ADD, "--server", free_url())
     assert (result.exit_code, "not logged in" in result.stderr) == (1, True)
     result = deskraft("cluster", "members", "--server", free_url())

@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import threading
 from functools import partial
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner, Result
 
+from deskraft.api.server.join import is_restored_learner
 from deskraft.console import main
 from deskraft.node.backup import recovery
 from deskraft.node.config.authority import Authority
@@ -119,6 +121,50 @@ def test_restore_writes_folders_of_stored_members_with_their_roles() -> None:
     assert Authority.open(Path("certs")).renew("n5", 1).hosts == ("new",)
     assert "PASSWORD" not in Path("members/n2/environment").read_text()
     assert not Path("data").exists() and not list(Path("members").glob("new-*"))
+
+
+@pytest.mark.parametrize(("count", "is_learner"), [(3, False), (4, True), (5, False), (6, True)])
+def test_stored_learner_stays_one_only_beside_three_or_five_voters(count: int, is_learner: bool) -> None:
+    """A backup of three or five nodes has a learner if it was taken while a voter was moved or replaced."""
+    stored, last = members(*range(1, count + 1), learner=count), f"n{count}"
+    result = restore(stored, "--members stored --out members")
+    assert f"h{count}:8001 (API), a {'learner' if is_learner else 'voter once it runs'}" in result.stdout
+    assert load_join_file(Path("members", last), last).learner == is_learner
+    assert restore(stored, "--members stored").exit_code == 0
+    assert is_restored_learner(last, Path("data", last)) == is_learner
+    assert not is_restored_learner("n1", Path("data/n1"))
+
+
+def test_recovery_keeps_learner() -> None:
+    assert recover(members(1, 2, 3, 4, learner=4), (1,), "--members stored --out members").exit_code == 0
+    assert load_join_file(Path("members/n4"), "n4").learner
+
+
+def test_backup_from_middle_of_move_warns_of_two_voters() -> None:
+    stdout = restore(members(1, 2), "--members stored", removed=("n3",)).stdout
+    assert "only two voters" in stdout and "If n3 was being moved" in stdout
+
+
+def test_interrupted_restore_has_named_nodes_and_says_what_to_delete(monkeypatch: pytest.MonkeyPatch) -> None:
+    def press_ctrl_c(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(backup, "make_members", press_ctrl_c)
+    result = restore(members(1, 2, 3))
+    assert (result.exit_code, result.stdout.count("NODE: ")) == (1, 3)
+    assert "may be incomplete" in result.stderr and "data/n3, and repeat" in result.stderr
+
+
+@pytest.mark.parametrize("command", ["verify", "restore --out members"])
+@pytest.mark.parametrize("source", ["-", "pipe"])
+def test_backup_is_read_from_pipe(command: str, source: str) -> None:
+    restore(members(1, 2, 3))
+    data = Path("backup").read_bytes()
+    if source == "pipe":
+        os.mkfifo(source)
+        threading.Thread(target=Path(source).write_bytes, args=(data,), daemon=True).start()
+    result = CliRunner().invoke(main, f"cluster {command} {source} --identity key".split(), input=data)
+    assert result.exit_code == 0, result.output
 
 
 @pytest.mark.parametrize(

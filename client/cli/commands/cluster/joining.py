@@ -1,13 +1,13 @@
-"""What `cluster add`, `replace` and `move` do after the change: write the member's folder, and print how to start its node.
+"""What `cluster add`, `replace` and `move` do around the change: check the sources of the member's folder and choose its role,
+and afterwards write the folder and print how to start the node.
 
-Reading cluster.yml and issuing certificates needs the server's code, so the console script supplies the `Folder` class.
+Reading cluster.yml and issuing certificates needs the server's code, so the console script supplies it.
 """
 
 from __future__ import annotations
 
-import asyncio
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Protocol
@@ -15,19 +15,26 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 import click
 import msgspec
 
-from deskraft.client.cli import context
+from deskraft.client.cli import context, terminal
 from deskraft.client.cli.context import AnyCommand
 from deskraft.client.models import Changed, Cluster
+from deskraft.wire.learners import TWO_VOTERS, stays_learner
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 # The key in click's `Context.meta` of the function that creates a `Folder`.
 FOLDER_CLASS = "deskraft.member_folder"
+# The key of the function that takes a member's id and two addresses, and raises `click.UsageError` if the nodes would refuse them.
+ADDRESS_CHECK = "deskraft.address_check"
 
 
 class FolderError(Exception):
     """The member's folder cannot be written. The message is one line."""
+
+
+class InvalidFileError(FolderError):
+    """cluster.yml or the member's join file has a mistake."""
 
 
 class Written(NamedTuple):
@@ -35,13 +42,19 @@ class Written(NamedTuple):
 
     path: Path
     lacking: list[str]
-    learner: bool
 
 
 class Folder(Protocol):
     """A member's folder whose sources have been checked."""
 
-    def write(self, raft: str, api: str, learner: bool | None) -> Written:
+    @property
+    def was_learner(self) -> bool | None:
+        """Whether the earlier folder is a learner's, or None if it has no join file."""
+
+    def record_promotion(self) -> None:
+        """Make the earlier folder a voter's. Raises `FolderError`."""
+
+    def write(self, raft: str, api: str, learner: bool) -> Written:
         """Write the folder. Raises `FolderError`."""
 
 
@@ -50,7 +63,7 @@ def with_folder_options(command: AnyCommand) -> AnyCommand:
     command = click.option(
         "--learner/--voter",
         default=None,
-        help="Whether the node stays a learner, which never votes. [default: as in its earlier folder, or voter]",
+        help="Whether the node stays a learner, which never votes. [default: a new node votes, and any other keeps its role]",
     )(command)
     command = click.option(
         "--out",
@@ -72,43 +85,80 @@ class Joining:
     config: Path | None
     out: Path | None
     learner: bool | None
+    is_learner: bool = False  # The role that `prepare` has chosen. `learner` is the option.
     _folder: Folder | None = None
-    _why_no_folder: str = ""
     _servers: str = ""
 
-    async def prepare(self, client: Client) -> None:
-        """Check the folder's sources."""
+    def prepare(self, *, is_new: bool = False) -> Cluster:
+        """Check the folder's sources, choose the member's role, print both results, and return the cluster's status.
+
+        With `is_new`, a member that has never run gets a vote unless an option or its earlier folder denies it.
+        """
+        cluster = context.run(self._read_cluster)
+        try:
+            self._folder = self._checked_folder(cluster)
+        except InvalidFileError as error:
+            context.fail(f"{error}; nothing was changed")
+        except FolderError as error:
+            self._fail_if_folder_is_required(f"{error}; nothing was changed")
+            terminal.echo(
+                f"No folder will be written for the host ({error}). To get one, give --config or --out.",
+                err=True,
+            )
+        self._choose_role(cluster, is_new=is_new)
+        return cluster
+
+    async def _read_cluster(self, client: Client) -> Cluster:
+        from deskraft.client._session import not_logged_in  # It loads aiohttp, which `--help` does not need.
+
+        if client.session is None:  # The public status does not say who votes.
+            raise not_logged_in()
         self._servers = ",".join(client.servers)
+        return await client.cluster()
+
+    def _checked_folder(self, cluster: Cluster) -> Folder:
         config = self.config or Path("cluster.yml")
-        if not await asyncio.to_thread(os.path.exists, config):
-            self._go_without_folder(f"there is no {config}", "nothing was changed")
-            return
+        if not os.path.exists(config):
+            raise FolderError(f"there is no {config}")
         create: Callable[[Path, Path | None, str, Cluster], Folder]
         create = click.get_current_context().meta[FOLDER_CLASS]
-        try:
-            self._folder = create(config, self.out, self.member_id, await client.cluster())
-        except FolderError as error:
-            self._go_without_folder(error, "nothing was changed")
+        folder = create(config, self.out, self.member_id, cluster)
+        if folder.was_learner and self.member_id in _voters(cluster):
+            # The change takes the vote away for a while, and a repeated command would then believe the folder.
+            folder.record_promotion()
+        return folder
+
+    def _choose_role(self, cluster: Cluster, *, is_new: bool) -> None:
+        voters = _voters(cluster)
+        member = {member.id: member for member in cluster.members}.get(self.member_id)
+        has_run = member is not None and bool(member.incarnation)
+        was_learner = self._folder.was_learner if self._folder else None
+        if was_learner is None and is_new and not has_run:
+            was_learner = False
+        is_guess = self.learner is None and was_learner is None and self.member_id not in voters
+        self.is_learner = (
+            stays_learner(self.member_id, voters, was_learner) if self.learner is None else self.learner
+        )
+        role = "a learner, which never votes" if self.is_learner else "a voter, once it has caught up"
+        reason = ""
+        if is_guess and voters:
+            option = "--voter" if self.is_learner else "--learner"
+            reason = f" It has no vote now, and the other nodes have {len(voters)}. For the other role, give {option}."
+        terminal.echo(f"Role: {self.member_id} will be {role}.{reason}", err=True)
+        if self.is_learner and len(voters - {self.member_id}) == 2:
+            terminal.echo(TWO_VOTERS, err=True)
 
     def show(self, changed: Changed, headline: str, raft: str, api: str) -> None:
         """Write the folder, and print the result with the command that starts the node."""
         try:
-            written = self._folder.write(raft, api, self.learner) if self._folder else None
+            written = self._folder.write(raft, api, self.is_learner) if self._folder else None
         except FolderError as error:
-            self._go_without_folder(
-                error, "the membership has changed, so correct this and repeat the command"
-            )
+            message = f"{error}; the membership has changed, so correct this and repeat the command"
+            self._fail_if_folder_is_required(message)
+            terminal.echo(f"No folder was written for the host: {message}.", err=True)
             written = None
         if written is None:
-            context.show(
-                changed,
-                headline,
-                "Start it on its host with an empty folder, and copies of cluster.yml, the secret file and its certificates:",
-                f"  deskraft node --join {self._servers} --id {self.member_id} --raft {raft} --api {api} "
-                "--data-dir DIR --secret-file FILE --config cluster.yml",
-                "If cluster.yml lists the node at these addresses, and another listed node runs, its usual command also works.",
-                hint=f"No folder was written for the host ({self._why_no_folder}). To get one, repeat this with --config.",
-            )
+            context.show(changed, headline, *self._how_to_start_without_folder(raft, api))
             return
         command = f"deskraft node --config cluster.yml --id {self.member_id}"
         context.show(
@@ -118,11 +168,23 @@ class Joining:
             f"Wrote {written.path}, which holds secrets. Copy it to the host, and run there, with an empty data folder:",
             f"  {command}",
             *(f"The host also needs {name}." for name in written.lacking),
-            "It stays a learner." if written.learner else "It votes when it has caught up.",
+            "It stays a learner." if self.is_learner else "It votes when it has caught up.",
         )
 
-    def _go_without_folder(self, error: FolderError | str, outcome: str) -> None:
+    def _how_to_start_without_folder(self, raft: str, api: str) -> Iterator[str]:
+        yield "Start it on its host with an empty folder, and copies of cluster.yml, the secret file and its certificates:"
+        yield (
+            f"  deskraft node --join {self._servers} --id {self.member_id} --raft {raft} --api {api} "
+            f"--data-dir DIR --secret-file FILE --config cluster.yml{' --learner' if self.is_learner else ''}"
+        )
+        if not self.is_learner:
+            yield "If cluster.yml lists the node at these addresses, and another listed node runs, its usual command also works."
+
+    def _fail_if_folder_is_required(self, message: str) -> None:
         """Exit if an option asked for the folder. Otherwise the command also works on a machine without cluster.yml."""
         if self.config or self.out or self.learner is not None:
-            context.fail(f"{error}; {outcome}")
-        self._why_no_folder = str(error)
+            context.fail(message)
+
+
+def _voters(cluster: Cluster) -> set[str]:
+    return {member.id for member in cluster.members if member.voter}
