@@ -24,23 +24,45 @@ from deskraft.wire.week import FixedDeskView, WeekDayView
 
 MAX_A_DAY = 20  # The most bookings and meetings that one day lists.
 MAX_SKIPPED_WEEKS = 3  # A series that skips more of its first dates does not count as repeating a day.
+ZONES_APART = (
+    26 * CELLS_PER_DAY // 24
+)  # The most cells by which a date begins earlier or later in another time zone.
 
 
-def invitations(state: State, space: Space, user_id: str) -> dict[date, list[Booking]]:
+def _own_date(state: State, booking: Booking) -> date:
+    return local_date(state.spaces.by_id[booking.space_id], booking.start_cell)
+
+
+def _own_cells(state: State, booking: Booking, day: date) -> tuple[int, int]:
+    """Return the cells of a date in the time zone of a booking's space."""
+    return open_cells(state.spaces.by_id[booking.space_id].timezone, WHOLE_DAY, day)
+
+
+def _starting_on(state: State, space: Space, user_id: str, day: date) -> Iterator[Booking]:
+    """Yield the user's live bookings that start on a date of their own space."""
+    begins, ends = open_cells(space.timezone, WHOLE_DAY, day)
+    near = state.bookings.starting_in(user_id, begins - ZONES_APART, ends + ZONES_APART)
+    return (booking for booking in near if _own_date(state, booking) == day)
+
+
+def invitations(state: State, user_id: str) -> dict[date, list[Booking]]:
     """Return the meetings that the user is invited to and has not declined, by their local start date."""
     by_date: dict[date, list[Booking]] = {}
     for booking_id in state.meetings.by_member.get(user_id, ()):
         booking = state.bookings.by_id[booking_id]
         attendee = state.meetings.by_booking[booking_id].member(user_id)
         if booking.status in LIVE and attendee is not None and attendee.status == "invited":
-            by_date.setdefault(local_date(space, booking.start_cell), []).append(booking)
+            by_date.setdefault(_own_date(state, booking), []).append(booking)
     return by_date
 
 
 def day_view(
     offers: Offers, day: date, meetings: list[Booking], teammates: list[WhoView]
 ) -> WeekDayView | None:
-    """Return the view of a day, or None if the space is closed for the rest of it and the user has no booking."""
+    """Return the view of a day, or None if the space is closed for the rest of it and the user has no booking.
+
+    A booking in another space stands under its date there, because its hours are shown in that space's time zone.
+    """
     state = offers.state
     space = offers.space
     reader_id = offers.purpose.actor_id
@@ -54,21 +76,22 @@ def day_view(
 
     def takes_day(booking: Booking) -> bool:
         """The end of last night's booking does not count as a desk for this day."""
-        first_start = starts[0] if starts else begins
-        return booking.start_cell >= begins or booking.end_cell > first_start
+        own_begins, _ = _own_cells(state, booking, day)
+        first_start = own_begins + (starts[0] - begins if starts else 0)
+        return booking.start_cell >= own_begins or booking.end_cell > first_start
 
-    own = [
-        booking
-        for booking in bookings_during(state, user_id, max(begins, now), ends)
-        if takes_day(booking) or begins <= now
-    ]
+    def is_listed(booking: Booking) -> bool:
+        own_begins, own_ends = _own_cells(state, booking, day)
+        is_left = max(booking.start_cell, own_begins, now) < min(booking.end_cell, own_ends)
+        return is_left and (takes_day(booking) or own_begins <= now)
+
+    own = list(filter(is_listed, bookings_during(state, user_id, begins - ZONES_APART, ends + ZONES_APART)))
     bookings = [*own, *(meeting for meeting in meetings if meeting.end_cell > now)]
     fixed = next((desk for desk in fixed_desks(state, user_id, day) if desk.end_cell > now), None)
     if not (bookings or fixed or offers.is_open(day)):
         return None
     bookings.sort(key=lambda booking: (booking.start_cell, booking.id))
     has_desk = any(is_desk(booking) and takes_day(booking) for booking in own)
-    next_week = open_cells(space.timezone, WHOLE_DAY, day + timedelta(7))
     series_goes_on = any(_series_goes_on(state, booking) for booking in own[:MAX_A_DAY] if is_desk(booking))
     series_follows = has_desk and any(map(is_desk, _later_series_dates(state, space, user_id, day)))
     view = WeekDayView(
@@ -79,7 +102,7 @@ def day_view(
         fixed_desk=None if fixed is None else _fixed_view(state, fixed, now),
         team=teammates,
         waiting=_is_waiting(state, user_id, space.id, range(begins, ends)),
-        repeats=has_desk and any(map(is_desk, state.bookings.starting_in(user_id, *next_week))),
+        repeats=has_desk and any(map(is_desk, _starting_on(state, space, user_id, day + timedelta(7)))),
         in_series=series_goes_on or series_follows,
     )
     if has_desk:
@@ -103,8 +126,9 @@ def _series_goes_on(state: State, booking: Booking) -> bool:
 def _later_series_dates(state: State, space: Space, user_id: str, day: date) -> Iterator[Booking]:
     """Yield the user's dates of a series on this weekday after next week, which a series may skip for a holiday."""
     for skipped_weeks in range(1, MAX_SKIPPED_WEEKS + 1):
-        cells = open_cells(space.timezone, WHOLE_DAY, day + timedelta(weeks=1 + skipped_weeks))
-        bookings = islice(state.bookings.starting_in(user_id, *cells), MAX_A_DAY)
+        bookings = islice(
+            _starting_on(state, space, user_id, day + timedelta(weeks=1 + skipped_weeks)), MAX_A_DAY
+        )
         yield from filter(state.bookings.series_of, bookings)
 
 

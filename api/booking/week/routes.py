@@ -42,6 +42,7 @@ from deskraft.wire.week import MyWeekView, WeekDayView
 DAYS = 7  # The number of days in the response.
 # The dates that are searched for open days, so that a closure over the holidays is skipped.
 MAX_DAYS_AHEAD = 31
+MAX_DAYS_BEHIND = 2  # A space in another time zone may still be on a date that is over here.
 _HOURS = re.compile(r"([01][0-9]|2[0-3]):([0-5][0-9])-(?:([01][0-9]|2[0-3]):([0-5][0-9])|24:00)")
 
 ROUTES = Routes()
@@ -56,7 +57,12 @@ def _parse_hours(text: str) -> Hours:
 
 _QUERY = (
     id_parameter("space_id", "By default, the space in which the member books most often."),
-    Parameter("date", "The first local date; by default today.", DATE.schema, DATE.parse),
+    Parameter(
+        "date",
+        "The first local date; by default today, or an earlier date that still has a booking in another time zone.",
+        DATE.schema,
+        DATE.parse,
+    ),
     Parameter(
         "hours",
         "The local hours for which desks are offered; by default the member's usual hours on each weekday.",
@@ -110,11 +116,14 @@ async def week(context: RequestContext, _: None) -> web.Response:
     team = team_of(state, user_id) if shows_team else []
     today = local_date(space, now_ms // CELL_MS)
     first = max(today, query.get("date", today))
-    meetings = invitations(state, space, user_id) if is_own else {}
+    meetings = invitations(state, user_id) if is_own else {}
     days: list[WeekDayView] = []
-    for day in (first + timedelta(ahead) for ahead in range(MAX_DAYS_AHEAD)):
-        teammates = present(state, space, day, team, hidden)
-        if view := day_view(offers, day, meetings.get(day, []), teammates):
+    for day in (first + timedelta(ahead) for ahead in range(-MAX_DAYS_BEHIND, MAX_DAYS_AHEAD)):
+        if day < query.get("date", day):
+            continue
+        teammates = present(state, space, day, team, hidden) if day >= today else []
+        view = day_view(offers, day, meetings.get(day, []), teammates)
+        if view and (day >= today or any(booking.timezone != space.timezone for booking in view.bookings)):
             days.append(view)
         if len(days) == DAYS:
             break

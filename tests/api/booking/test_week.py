@@ -370,3 +370,41 @@ async def test_default_visibility_applies_only_to_later_accounts_and_each_is_ask
 async def test_older_rules_ask_nobody(week_office: PassOffice) -> None:
     week_office.node.replica.state.version = 5
     assert not (await week_office.get(WEEK))["ask_shown_to"]
+
+
+async def booked_in(office: PassOffice, zone: str, day: str, time: str, slots: int) -> str:
+    """Create a space in a time zone, book a desk there for Alice, and return the booking's id."""
+    hours = {"timezone": zone, "opens": "00:00", "closes": "24:00", "slot_minutes": 60}
+    space = {"id": "far", "name": "Far", "seats": [{"id": "D1"}], **hours}
+    await expect_ok(await office.node.post("/api/v1/admin/spaces", space, office.admin), 201)
+    place = {"space": "far", "seat": "D1", "date": day, "time": time, "slots": slots}
+    return (await expect_ok(await office.node.post("/book", place, office.alice), 201))["id"]
+
+
+def dates_of(week: Any, booking_id: str) -> list[str]:
+    return [day["date"] for day in week["days"] if booking_id in [item["id"] for item in day["bookings"]]]
+
+
+@pytest.mark.parametrize(
+    ("zone", "time", "slots"),
+    [("Asia/Tokyo", "02:00", 3), ("America/New_York", "17:00", 2), ("Pacific/Kiritimati", "09:00", 8)],
+)
+async def test_booking_in_another_time_zone_stands_under_its_own_date(week_office, zone, time, slots) -> None:
+    booking_id = await booked_in(week_office, zone, week_office.day(4), time, slots)
+    week = await week_office.get(f"{WEEK}?space_id=hq")
+    assert dates_of(week, booking_id) == [week_office.day(4)]
+    offers = {day["date"]: bool(day["offer"]) for day in week["days"]}
+    assert [offers[week_office.day(ahead)] for ahead in (3, 4, 5)] == [True, False, True]
+
+
+async def test_booking_stays_in_the_week_while_its_date_is_over_only_at_home(week_office: PassOffice) -> None:
+    booking_id = await booked_in(week_office, "America/Los_Angeles", week_office.day(0), "15:00", 2)
+    week_office.node.replica.advance(10 * 3600)  # It is 01:00 on Monday at home, and 14:00 on Sunday there.
+    token = (await week_office.node.tokens("alice"))["access_token"]
+    week = await week_office.get(f"{WEEK}?space_id=hq", token)
+    assert dates_of(week, booking_id) == [week_office.day(0)]
+    assert week["days"][0]["offer"] is None
+    assert (
+        dates_of(await week_office.get(f"{WEEK}?space_id=hq&date={week_office.day(1)}", token), booking_id)
+        == []
+    )
