@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.relative_dates import day_in, day_of, spaces_meant
 from deskraft.client.errors import Refused
 from deskraft.wire import typed
 from deskraft.wire.names import SPACE_ID_PATTERN, NameIndex
@@ -103,7 +104,11 @@ class _Arguments:
         self._rewrite(lambda text: seat_id_of(spaces, text), completion.SEAT)
         if seats := [text for _, text in self._of(completion.SEAT, completion.SEAT_AS_TYPED)]:
             spaces = spaces_having(spaces, seats[0]) or spaces
-        self._rewrite(lambda text: day_of(spaces, text), completion.DATE)
+        # The date beside the seat of a booking is left to `booking_at`, which resolves it in each booking's time zone.
+        is_relative = any(typed.is_relative(text) for _, text in self._of(completion.DATE))
+        if is_relative and not self._of(completion.BOOKING_OR_SEAT):
+            meant = await spaces_meant(client, spaces, self._values)
+            self._rewrite(lambda text: day_of(meant, text), completion.DATE)
         for name, text in self._of(completion.TIME_OR_RANGE):
             if "-" in text:
                 if (
@@ -135,15 +140,6 @@ def spaces_having(spaces: Sequence[Space], seat: str) -> list[Space]:
         for space in spaces
         if NameIndex((candidate.id, candidate.label) for candidate in space.seats).matches(seat)
     ]
-
-
-def day_of(spaces: Sequence[Space], text: str) -> str:
-    """Resolve a date such as "tomorrow" to YYYY-MM-DD. Use the spaces' local date as today, or this machine's if the spaces differ."""
-    now = datetime.now(UTC)
-    todays = {render.local(now, space.timezone).date() for space in spaces}
-    day = typed.parse_day(text, todays.pop() if len(todays) == 1 else now.astimezone().date())
-    assert day is not None  # The parameter's click type has already validated the date.
-    return day.isoformat()
 
 
 def slots_of(spaces: Sequence[Space], day: str | None, text: str) -> tuple[str, int]:
@@ -206,10 +202,10 @@ async def booking_id_or_seat(client: Client, text: str) -> str:
 async def booking_at(client: Client, seat: str, day: str, clock: str | None) -> Booking:
     """Return the caller's only upcoming booking of a seat on a day, starting at `clock` if that is given.
 
-    Raises `click.ClickException` if no booking or several bookings match.
+    A day such as "tomorrow" is that of the booking's space. Raises `click.ClickException` if no booking or several bookings match.
     """
     live = [booking for booking in await _newest(client, "upcoming") if booking.status in _LIVE]
-    on_day = [booking for booking in live if booking.starts_at.date().isoformat() == day]
+    on_day = [booking for booking in live if booking.starts_at.date() == day_in(booking.timezone, day)]
     seat_ids = NameIndex((booking.seat_id, booking.seat_label) for booking in on_day).matches(seat)
     matches = [
         booking
@@ -217,16 +213,18 @@ async def booking_at(client: Client, seat: str, day: str, clock: str | None) -> 
         if booking.seat_id in seat_ids and clock in (None, f"{booking.starts_at:%H:%M}")
     ]
     if not matches:
-        when = f"{day} at {clock}" if clock else day
-        raise click.ClickException(
-            f"you have no booking of {seat} on {when}. Your bookings: deskraft history"
-        )
+        when = f"{_on(day)} at {clock}" if clock else _on(day)
+        raise click.ClickException(f"you have no booking of {seat} {when}. Your bookings: deskraft history")
     if len(matches) > 1:
         lines = (f"\n  {booking.starts_at:%H:%M}  {booking.space_id}  {booking.id}" for booking in matches)
         raise click.UsageError(
-            f"you have several bookings of {seat} on {day}; add the time, or give an id:{''.join(lines)}"
+            f"you have several bookings of {seat} {_on(day)}; add the time, or give an id:{''.join(lines)}"
         )
     return matches[0]
+
+
+def _on(day: str) -> str:
+    return f"for {day}" if typed.is_relative(day) else f"on {day}"
 
 
 async def _newest(client: Client, when: str | None) -> list[Booking]:

@@ -122,3 +122,49 @@ def test_move_and_multi_seat_booking_accept_seat_labels_and_id_suffixes(
         ("A1", "09:00", 2),
         ("A2", "09:00", 3),
     ]
+
+
+# These zones are 25 hours apart, so they are never on the same date, and this machine agrees with at most one.
+FAR_ZONES = ["Pacific/Kiritimati", "Pacific/Pago_Pago"]
+
+
+def booked_tomorrow_in(node: FakeNode, zone: str) -> str:
+    """Give the member a booking of A1 for tomorrow in one of two far spaces, and return that date."""
+    spaces = [SPACE | {"id": name[8:12].lower(), "timezone": name} for name in FAR_ZONES]
+    node.on("GET /api/v1/spaces", ok({"items": spaces, "next": None}))
+    start = datetime.now(ZoneInfo(zone)).replace(hour=10, minute=0) + timedelta(days=1)
+    times = {"starts_at": start.isoformat(), "ends_at": start.replace(hour=11).isoformat()}
+    booking = BOOKING | {"id": FIRST, "space_id": zone[8:12].lower(), "timezone": zone} | times
+    node.on("GET /api/v1/bookings", ok({"items": [booking], "next": None}))
+    node.on("GET /api/v1/series/s1", ok({"id": "s1", "user_id": "u1", "rrule": "", "items": [booking]}))
+    return start.date().isoformat()
+
+
+@pytest.mark.parametrize("zone", FAR_ZONES)
+def test_cancel_means_tomorrow_of_the_bookings_space(member: Shell, node: FakeNode, zone) -> None:
+    booked_tomorrow_in(node, zone)
+    assert "no booking of A1 for today" in member("cancel", "A1", "today").output
+    assert member("cancel", "A1", "tomorrow").exit_code == 0
+    assert node.asked(f"POST /api/v1/bookings/{FIRST}/cancel")
+
+
+@pytest.mark.parametrize("zone", FAR_ZONES)
+@pytest.mark.parametrize(
+    ("words", "route", "field"),
+    [
+        (("away", "tomorrow"), "POST /api/v1/bookings/cancel-days", "first"),
+        (("series", "move", "s1", "--date", "tomorrow"), "POST /api/v1/series/s1/move", "date"),
+        (("series", "extend", "s1", "tomorrow"), "POST /api/v1/series/s1/extend", "until"),
+    ],
+)
+def test_command_without_a_space_means_tomorrow_of_its_bookings(
+    member, node, zone, words, route, field
+) -> None:
+    tomorrow = booked_tomorrow_in(node, zone)
+    member(*words)
+    assert node.asked(route)[0].body[field] == tomorrow
+
+
+def test_date_that_no_space_decides_is_named(member: Shell, node: FakeNode) -> None:
+    booked_tomorrow_in(node, FAR_ZONES[0])
+    assert "The spaces are on different dates." in member("room", "find", "tomorrow", "10").stderr

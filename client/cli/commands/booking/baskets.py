@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
+from deskraft.client.cli import completion, context, hints, relative_dates, render, terminal, typed_arguments
 from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking, print_each, wish_of
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Booking, Space, Wish
@@ -38,7 +38,7 @@ def _wish(spaces: dict[str, Space], space_id: str | None, place: re.Match[str]) 
     candidates = [space for space in spaces.values() if space_id in (None, space.id)]
     seat = typed_arguments.seat_id_of(candidates, place["seat"])
     candidates = typed_arguments.spaces_having(candidates, seat) or candidates
-    day = typed_arguments.day_of(candidates, place["date"])
+    day = relative_dates.day_of(candidates, place["date"])
     time, slots = completion.TIME_OR_RANGE.convert(place["time"], None, None), int(place["slots"] or 1)
     if "-" in time:
         time, slots = typed_arguments.slots_of(candidates, day, time)
