@@ -255,7 +255,7 @@ async def test_reload_during_booking_books_once(cluster: ProcessCluster, open_pa
     await close_ticket(page)
     await expect(cell(page, "A9, 10:00", "yours")).to_be_visible()
     assert len(await bookings_of(person)) == 1
-    assert await page.evaluate("sessionStorage.getItem('pending:book')") is None
+    assert await page.evaluate("sessionStorage.getItem('unanswered')") == "[]"
 
 
 async def test_waitlisted_user_gets_seat_after_cancellation(

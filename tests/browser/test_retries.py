@@ -21,13 +21,12 @@ async def test_unstored_refusal_after_unknown_outcome_is_not_final(
         await route.fulfill(status=status, json={"type": f"urn:deskraft:problem:{code}", "status": status})
 
     await page.route("**/api/v1/bookings", respond)
-    send = """async () => {
+    send = """async (unknown) => {
         const api = await import(new URL("lib/api.js", document.getElementById("app").src).href);
-        const write = api.pending("test");
-        write.prepare("POST", "/api/v1/bookings", {});
-        return write.send().catch((error) => error.code);
+        return api.apiRequest("POST", "/api/v1/bookings", { body: {}, unknown }).catch((error) => error.code);
     }"""
     unknown, forbidden, taken = (503, "outcome-unknown"), (403, "forbidden"), (409, "seat-taken")
+    outcome = ""
     for attempts, expected in [
         ([forbidden], "forbidden"),
         ([unknown, forbidden], "outcome-unknown"),
@@ -36,5 +35,6 @@ async def test_unstored_refusal_after_unknown_outcome_is_not_final(
         ([(504, ""), (409, "not-yet")], "outcome-unknown"),
     ]:
         responses += attempts
-        assert await page.evaluate(send) == expected
+        outcome = await page.evaluate(send, outcome == "outcome-unknown")
+        assert outcome == expected
         assert not responses

@@ -130,17 +130,16 @@ test("a day without an offer has a reason", () => {
   assert.equal(shown(state), "none no-match");
 });
 
-for (const mode of ["pending", "unknown"])
-  test(`taps change nothing while a request is ${mode}`, () => {
-    const state = open(AFTERNOON);
-    state.setRequest({ mode, place: state.offer.place });
-    state.setHours(hours(9, 11), "start");
-    state.pressSeat(2);
-    state.dismiss();
-    assert.equal(shown(state), `${mode} A1 14-16`);
-    state.refused();
-    assert.equal(shown(state), "choice A1 14-16");
-  });
+test("taps change nothing while a request is pending", () => {
+  const state = open(AFTERNOON);
+  state.setRequest({ mode: "pending", place: state.offer.place });
+  state.setHours(hours(9, 11), "start");
+  state.pressSeat(2);
+  state.dismiss();
+  assert.equal(shown(state), "pending A1 14-16");
+  state.refused();
+  assert.equal(shown(state), "choice A1 14-16");
+});
 
 test("the last date's desk is not on offer while another date loads", () => {
   const state = open(AFTERNOON);

@@ -4,7 +4,7 @@
 import { onAsking, onConnection } from "./api.js";
 import { byId, el, fill, icon } from "./dom.js";
 import { translate } from "./i18n.js";
-import { nearMoment } from "./time.js";
+import { dateOf, localText, momentName, timeName, today, zoneHere } from "./time.js";
 import { spinner } from "./ui.js";
 
 const SLOW_MS = 400;
@@ -34,7 +34,8 @@ export function clearShownData(reader) {
 function content() {
   const old = [...shownData.values()].filter(({ hasFailed }) => hasFailed || connection !== "live");
   if (!old.length) return isSlow ? [spinner(), translate("parts.waiting")] : [];
-  const when = nearMoment(new Date(Math.min(...old.map(({ readAt }) => readAt))).toISOString());
+  const since = localText(Math.min(...old.map(({ readAt }) => readAt)), zoneHere());
+  const when = dateOf(since) === today(zoneHere()) ? timeName(since) : momentName(since);
   return [icon("warning"), translate(connection === "reconnecting" ? "mine.since" : "parts.since", { when })];
 }
 
