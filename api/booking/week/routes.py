@@ -42,7 +42,7 @@ from deskraft.wire.week import MyWeekView, WeekDayView
 DAYS = 7  # The number of days in the response.
 # The dates that are searched for open days, so that a closure over the holidays is skipped.
 MAX_DAYS_AHEAD = 31
-MAX_DAYS_BEHIND = 2  # A space in another time zone may still be on a date that is over here.
+DAYS_BEHIND = 2  # A space in another time zone may still be on a date that is over here.
 _HOURS = re.compile(r"([01][0-9]|2[0-3]):([0-5][0-9])-(?:([01][0-9]|2[0-3]):([0-5][0-9])|24:00)")
 
 ROUTES = Routes()
@@ -118,7 +118,7 @@ async def week(context: RequestContext, _: None) -> web.Response:
     first = max(today, query.get("date", today))
     meetings = invitations(state, user_id) if is_own else {}
     days: list[WeekDayView] = []
-    for day in (first + timedelta(ahead) for ahead in range(-MAX_DAYS_BEHIND, MAX_DAYS_AHEAD)):
+    for day in (first + timedelta(ahead) for ahead in range(-DAYS_BEHIND, MAX_DAYS_AHEAD)):
         if day < query.get("date", day):
             continue
         teammates = present(state, space, day, team, hidden) if day >= today else []
