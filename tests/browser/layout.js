@@ -64,7 +64,7 @@ async ({ route = "", taps = [], shows = "" }) => {
     });
     observer.observe(document.body, { childList: true, subtree: true });
     const isBusy = () =>
-      fetch.pending > 0 || shownIn(document, "[aria-busy=true]:not(button), .skeleton, .held").length > 0;
+      fetch.pending > 0 || shownIn(document, "[aria-busy=true]:not(button), .skeleton, [data-held]").length > 0;
     await waitFor("the screen to rest", () => performance.now() - changedAt > QUIET_MS && !isBusy());
     observer.disconnect();
     for (const animation of document.getAnimations())

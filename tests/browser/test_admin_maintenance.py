@@ -123,6 +123,9 @@ async def test_seats_and_spaces_are_retired_and_restored_by_keyboard(node: Node,
     await expect(page.locator("h1")).to_contain_text("retired")
     spaces = (await (await node.get("/api/v1/spaces")).json())["items"]
     assert "kolkata" not in [each["id"] for each in spaces]
+    await expect(
+        page.get_by_role("button", name="Restore")
+    ).to_be_enabled()  # It has taken the place of Retire.
     await page.get_by_role("button", name="Restore").press("Enter")
     await expect(page.locator("h1")).not_to_contain_text("retired")
 

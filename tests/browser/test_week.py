@@ -45,6 +45,7 @@ class Phone:
     async def tap(self, target: Locator) -> None:
         await expect(target).to_be_visible()
         assert await target.evaluate(IS_REACHABLE), f"{target} is covered or off the screen"
+        await expect(target).to_be_enabled()
         box = await target.bounding_box()
         await self.page.touchscreen.tap(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
         self.taps += 1
@@ -321,7 +322,7 @@ async def test_customer_gets_no_team_or_question_and_no_week_until_she_has_a_hab
     await expect(page.locator(".week-ask")).to_be_empty()
 
 
-async def test_customer_checks_in_without_a_week_and_the_button_does_not_become_cancel(
+async def test_customer_checks_in_without_a_week_and_can_still_cancel_before_the_start(
     office: PassOffice, open_page: OpenPage
 ) -> None:
     await show_to(office.node, office.bob, "nobody")
@@ -331,7 +332,7 @@ async def test_customer_checks_in_without_a_week_and_the_button_does_not_become_
     phone = await phone_of(office, open_page)
     await expect(stage(phone.page)).to_be_visible()
     await phone.tap(phone.button("Check in"))
-    await expect(phone.page.locator(".week-card").get_by_role("button")).to_have_text(["⋯"])
+    await expect(phone.page.locator(".week-card").get_by_role("button")).to_have_text(["Cancel", "⋯"])
 
 
 async def test_every_week_keeps_each_days_hours_and_skips_no_week(

@@ -3,6 +3,9 @@
 import { closeOnBack } from "./back.js";
 import { byId, el, find, findAll, withTimes } from "./dom.js";
 import { translate } from "./i18n.js";
+import { holdControls } from "./press_guard.js";
+import { route } from "./route.js";
+import { Dismissed } from "./session.js";
 import { busy, button, iconButton } from "./ui.js";
 import { guardFields, unsavedIn } from "./unsaved.js";
 
@@ -49,7 +52,7 @@ export function menu(button, panel, { onOpen = () => {} } = {}) {
   return box;
 }
 
-let dialogs = 0;
+let dialogs = 0; // The number of dialogs that have been opened or asked for.
 /** The dialogs whose next "close" event is not their end, so that their owners must not receive it. */
 const steppingAside = new WeakSet();
 
@@ -74,7 +77,7 @@ function replaceOpenDialog(next) {
  *
  * - `actions` are the footer buttons. A click closes the dialog unless `act(dialog)` returns false or throws.
  * - `guarded`: confirm before Escape, Back, the close button or an outside click discards edited fields.
- * - `sticky`: ignore outside clicks and Back, for content that is shown only once.
+ * - `sticky`: ignore outside clicks, Escape and Back, for content that is shown only once.
  * - `backDiscards`: let Back close it without a question, where only a few taps can be lost.
  * - `over`: show it on top of an open dialog, which only a login or a confirmation may do. Any other dialog takes the
  *   open one's place, and that one returns afterwards.
@@ -106,10 +109,13 @@ export function dialog({
     if (await mayLeave(box)) box.close();
   };
   const tray = el("div", { class: "toasts", "aria-live": "polite" });
-  const shut = iconButton("close", translate("ui.close"), dismiss, { class: "quiet only shut" });
+  const shut = iconButton("close", translate("ui.close"), dismiss, {
+    class: "quiet only shut",
+    "data-writes": sticky,
+  });
   const box = el(
     "dialog",
-    { "aria-labelledby": heading.id },
+    { "aria-labelledby": heading.id, closedby: sticky && "none" },
     el("header", {}, heading, shut),
     tray,
     content,
@@ -127,16 +133,18 @@ export function dialog({
     else box.remove();
   });
   if (!over) replaceOpenDialog(box);
-  box.addEventListener("cancel", (event) => {
-    if (event.target !== box || !event.cancelable || !unsavedIn(box).length) return;
+  const onCloseRequest = (event) => {
+    if (!sticky && !unsavedIn(box).length) return;
     event.preventDefault();
-    dismiss();
-  });
+    if (!sticky) dismiss();
+  };
+  box.addEventListener(
+    "cancel",
+    (event) => event.target === box && event.cancelable && onCloseRequest(event),
+  );
   // Browsers let a page prevent only one "cancel" event in a row, so intercept Escape before it triggers that event.
   box.addEventListener("keydown", (event) => {
-    if (event.key !== "Escape" || event.defaultPrevented || !unsavedIn(box).length) return;
-    event.preventDefault();
-    dismiss();
+    if (event.key === "Escape" && !event.defaultPrevented) onCloseRequest(event);
   });
   // The pointerdown target. A text selection that ends outside the dialog must not count as an outside click.
   let pressed = null;
@@ -145,10 +153,34 @@ export function dialog({
   });
   box.addEventListener("click", (event) => event.target === box && pressed === box && !sticky && dismiss());
   box.addEventListener("click", () => box.setAttribute("data-used", ""), true);
-  if (!sticky) box.addEventListener("close", closeOnBack(backDiscards ? () => box.close() : dismiss));
+  const onBack = backDiscards ? () => box.close() : dismiss;
+  box.addEventListener("close", sticky ? ignoreBack() : closeOnBack(onBack));
   document.body.append(box);
   box.showModal();
+  if (sticky) holdControls(box); // A repeat of the press that has opened it must not close it.
   return box;
+}
+
+/** Let Back do nothing, until the returned function is called. */
+function ignoreBack() {
+  const renew = () => {
+    release();
+    release = closeOnBack(renew);
+  };
+  let release = closeOnBack(renew);
+  return () => release();
+}
+
+/**
+ * Resolve with the result of a read that a dialog needs before it opens. Throw `Dismissed` if the user has meanwhile
+ * asked for another dialog or screen, which the late dialog must not replace.
+ */
+export async function stillWanted(reading) {
+  dialogs += 1;
+  const [turn, path] = [dialogs, route().path];
+  const result = await reading;
+  if (turn !== dialogs || path !== route().path) throw new Dismissed();
+  return result;
 }
 
 /** Resolve when a dialog has closed. */

@@ -33,7 +33,7 @@ export function toast(text, { kind = "ok", isLasting = false, undo = null, actio
     "div",
     { class: `toast ${kind}`, role: kind === "bad" ? "alert" : null, "data-lasting": isLasting },
     kind === "wait" ? spinner() : icon(kind === "bad" ? "warning" : "check"),
-    el("p", {}, withTimes(text)),
+    el("p", { data: { subject: text } }, withTimes(text)),
   );
   let timer = 0;
   const away = () => {

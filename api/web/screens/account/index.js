@@ -118,7 +118,6 @@ function sessionRow(session, reload) {
     await api.delete(`/api/v1/me/sessions/${encodeURIComponent(session.id)}`);
     toast(translate("account.ended"));
     await reload();
-    find(document, "[data-session] button")?.focus();
   };
   return item(
     { session: session.id },

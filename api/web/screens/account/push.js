@@ -28,7 +28,7 @@ async function content(reload) {
     } else await subscribe(registration.pushManager, now, key);
     await reload();
   };
-  return acts(button(translate(device ? "push.off" : "push.on"), turn));
+  return acts(button(translate(device ? "push.off" : "push.on"), turn, "", { "data-writes": true }));
 }
 
 async function subscribe(manager, before, key) {

@@ -2,7 +2,7 @@
 // with a password.
 
 import { load, ValidationError } from "../../lib/components.js";
-import { mayLeave } from "../../lib/dialog.js";
+import { mayLeave, stillWanted } from "../../lib/dialog.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -72,7 +72,7 @@ function presetField(presets) {
 
 /** Open the dialog that adds or edits an identity provider, and resolve with the saved provider. */
 async function edit(now, presets = []) {
-  const groups = await readGroups();
+  const groups = await stillWanted(readGroups());
   const mapped = groups.map(({ id }) => input(null, now.groups[id]));
   const line = (name, more = {}, hint = "") => field(t(`sso.${name}`), input(name, now[name], more), hint);
   const fixed = { required: true, readonly: Boolean(now.id) };

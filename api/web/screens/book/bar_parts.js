@@ -15,7 +15,6 @@ import { elsewhereText, otherHoursText, ownDeskText, reasonOf, unavailableText }
  * @property {import("./member.js").Member | null} member
  * @property {import("./stage.js").Stage} stage
  * @property {() => void} close
- * @property {() => void} holdTaps
  */
 
 /**
@@ -37,7 +36,7 @@ export function title(text, ...details) {
   const hours = parts.pop(); // The last part wraps as a whole, so that a range of hours stays on one line.
   return el(
     "div",
-    { class: "book-what" },
+    { class: "book-what", data: { subject: [text, ...details].join() } },
     el(
       "h2",
       { tabindex: "-1" },

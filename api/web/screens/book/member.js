@@ -121,12 +121,12 @@ export class Member {
 
   showCompany(state, feed, stage, bar) {
     const pickNear = async (login) => {
-      const { hours } = state;
-      const near = await bar.holdDuring(suggestions(state, stage.filters.having(), state.space, login));
-      if (state.hours !== hours) return;
-      state.pickAmong(near.map((place) => place.seat_id));
-      if (state.cells) stage.reveal(state.cells);
-      bar.focusButton();
+      const pick = state.untilNextTap((near) => {
+        state.pickAmong(near.map((place) => place.seat_id));
+        if (state.cells) stage.reveal(state.cells);
+        bar.focusButton();
+      });
+      pick(await bar.holdDuring(suggestions(state, stage.filters.having(), state.space, login)));
     };
     const company = new Company(state, this.week, pickNear);
     this.company = company;

@@ -140,7 +140,7 @@ export function fullView(offer, context) {
  * Build the row of the other spaces that have a desk at her hours, which fills once they have been read.
  * @param {Context} context
  */
-function spaceButtons({ holdTaps, member, stage, state }) {
+function spaceButtons({ member, stage, state }) {
   const { choice, time } = state;
   choice.setPlace(time);
   const hours = ` · ${hoursName(time.starts_at, time.ends_at)}`;
@@ -152,7 +152,6 @@ function spaceButtons({ holdTaps, member, stage, state }) {
   busy(null, async () => {
     const buttons = (await otherSpaces(state, stage.filters.having())).map(spaceButton);
     fill(row, captioned("book.free-elsewhere", buttons));
-    if (buttons.length && row.isConnected) holdTaps(); // They push the other buttons up.
   });
   return row;
 }
@@ -178,8 +177,11 @@ function waitButtons(context) {
     "div",
     { class: "book-options" },
     ownerChoice(context),
-    Boolean(pickedId) && button(translate("book.wait-seat"), () => wait(pickedId), "quiet"),
-    button(translate(what ? "book.wait-with" : "book.wait-any", { what }), () => wait(null), "quiet"),
+    Boolean(pickedId) &&
+      button(translate("book.wait-seat"), () => wait(pickedId), "quiet", { data: { writes: pickedId } }),
+    button(translate(what ? "book.wait-with" : "book.wait-any", { what }), () => wait(null), "quiet", {
+      "data-writes": true,
+    }),
     cost && el("small", { text: cost }),
   );
 }

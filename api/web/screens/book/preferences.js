@@ -42,6 +42,7 @@ export class Preferences {
     const isFavourite = () => this.favourites.some((each) => isSameSeat(each, place));
     const draw = () => {
       star.setAttribute("aria-pressed", String(isFavourite()));
+      star.dataset.writes = isFavourite() ? "remove" : "add";
       star.textContent = isFavourite() ? "★" : "☆";
     };
     const toggle = async () => {

@@ -37,7 +37,10 @@ export function seriesView({ id, items }, context) {
   const nodes = [
     title(text, state.space.name),
     el("ul", { class: "book-series", tabindex: 0, "aria-label": text }, lines),
-    id && button(translate("book.undo-series"), () => cancelSeries(context, { id, items }), "quiet"),
+    id &&
+      button(translate("book.undo-series"), () => cancelSeries(context, { id, items }), "quiet", {
+        "data-writes": true,
+      }),
     button(translate("ui.close"), close, "main"),
   ];
   return { nodes, spoken: text };
@@ -75,10 +78,11 @@ function violationText(item) {
   return known ? refusalText(item.code, item) : translate("book.state.taken");
 }
 
-async function cancelSeries({ close, feed }, { id, items }) {
+async function cancelSeries({ close, feed, state }, { id, items }) {
+  const closeIfShown = state.untilNextTap(close);
   if (!(await confirmExpired(items.flatMap((item) => item.booking ?? [])))) return;
   for (const booking of await undoSeries(id)) feed.remove(booking);
-  close();
+  closeIfShown();
 }
 
 export async function showRefusal(state, feed, place, problem) {

@@ -48,6 +48,7 @@ export class BookState {
   #usualWhom;
   #repeat = "";
   #pickedSlots = 1;
+  #tapCount = 0;
   #offeredId = "";
   #lostId = "";
   #isFolded = false;
@@ -217,6 +218,15 @@ export class BookState {
     return !this.isFrozen && this.day.isVacant(row, column, column);
   }
 
+  /**
+   * Wrap the reaction to an answer, so that it does nothing if the user has chosen something else by then.
+   * @param {(...values: any[]) => unknown} react
+   */
+  untilNextTap(react) {
+    const count = this.#tapCount;
+    return (...values) => count === this.#tapCount && !this.#isClosed && react(...values);
+  }
+
   // The user's taps.
 
   /** @param {string} date */
@@ -289,6 +299,7 @@ export class BookState {
       return;
     }
     this.#startOver();
+    this.#tapCount += 1;
     this.#opened = this.day.place(row, column, column);
     this.#changed("own");
   }
@@ -343,6 +354,7 @@ export class BookState {
    * @param {Place} place
    */
   confirm(place) {
+    this.#tapCount += 1;
     this.#choice.setPlace(place);
     this.#notify({ cause: "tap", cells: [], isSurprise: false });
   }
@@ -476,6 +488,7 @@ export class BookState {
   /** @param {Change["cause"]} cause */
   #tapped(cause = "tap") {
     this.#clearShown();
+    this.#tapCount += 1;
     this.#isBooked = false;
     this.#changed(cause);
   }

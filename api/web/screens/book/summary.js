@@ -12,14 +12,16 @@ export function summaryLines(cost) {
   const what = el("b");
   const when = el("p", { class: "quiet" });
   const terms = el("p", { class: "quiet" });
+  const node = el("div", { class: "book-summary", "aria-live": "polite" }, what, when, cost?.node, terms);
   return {
-    node: el("div", { class: "book-summary", "aria-live": "polite" }, what, when, cost?.node, terms),
+    node,
     /** Show a seat and time with its terms, or with the `obstacle` to booking it. */
     show(place, obstacle = "") {
       const space = spaceOf(place.space_id);
       fill(what, withTimes(placeOf(space, dateOf(place.starts_at), place)));
       what.hidden = !place.seat_id;
       when.textContent = `${whenOf(space, place)} · ${space.name}`;
+      node.dataset.subject = `${what.textContent} ${when.textContent}`;
       terms.textContent = obstacle || termsText(place);
       terms.className = obstacle ? "warn" : "quiet";
     },

@@ -88,7 +88,7 @@ function wayBack(context, booking, moved) {
   if (moved)
     return (
       mayMoveBack(booking, moved) &&
-      button(translate("mine.takeBack"), () => moveBack(context, booking, moved), "")
+      button(translate("mine.takeBack"), () => moveBack(context, booking, moved), "", { "data-writes": true })
     );
   return mayCancel(booking) && button(translate("book.cancel"), () => cancel(context, booking), "danger");
 }

@@ -1,7 +1,7 @@
 // The staff dialogs that list, assign and end a space's fixed desks.
 
 import { load } from "../../lib/components.js";
-import { dialog } from "../../lib/dialog.js";
+import { dialog, stillWanted } from "../../lib/dialog.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { WEEKDAYS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
@@ -63,7 +63,7 @@ export function assignmentActions(read, changed, date = "") {
     kind,
     text: words(name),
     primary: !kind,
-    act: async () => work(await read()).finally(changed),
+    act: async () => work(await stillWanted(read())).finally(changed),
   });
   return [action("giveAway", "", (assignment) => giveAway(assignment, date)), action("end", "danger", end)];
 }

@@ -1,10 +1,11 @@
 // Leads the front desk to the way in which a walk-in gets an account here, and so can buy passes.
 
 import { authOptions } from "../../lib/accounts.js";
+import { dialog, whenClosed } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isAdmin } from "../../lib/session.js";
-import { form, showOnce } from "../admin/forms.js";
+import { copyField } from "../admin/forms.js";
 import { invite } from "../admin/invitations.js";
 
 /**
@@ -21,8 +22,12 @@ export async function offerAccount(name) {
 async function explainRegistration() {
   const { registration } = await authOptions();
   const title = translate("desk.newAccount");
-  const send = translate("book.finish");
-  if (["open", "domain"].includes(registration))
-    return showOnce(title, translate("desk.registerAt"), location.origin + location.pathname, send);
-  return form({ title, content: el("p", { text: translate("desk.askForInvitation") }), send, leave: false });
+  const isOpen = ["open", "domain"].includes(registration);
+  const content = el(
+    "div",
+    { class: "admin-form" },
+    el("p", { text: translate(isOpen ? "desk.registerAt" : "desk.askForInvitation") }),
+    isOpen && copyField(title, location.origin + location.pathname),
+  );
+  await whenClosed(dialog({ title, content, actions: [{ text: translate("book.finish"), kind: "main" }] }));
 }

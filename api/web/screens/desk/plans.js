@@ -2,7 +2,7 @@
 
 import { clusterNow } from "../../lib/clock.js";
 import { acts, load } from "../../lib/components.js";
-import { confirmDialog, dialog } from "../../lib/dialog.js";
+import { confirmDialog, dialog, stillWanted } from "../../lib/dialog.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
@@ -91,7 +91,7 @@ function seriesRow(plans, { id, rrule }, ahead) {
   const detail = `${words("bookings", { count: ahead.length })}: ${datesText({ first, last })}`;
   const change = async () => {
     const date = dateField(first);
-    const place = await placeFields(plans.space, date, ahead[0]);
+    const place = await stillWanted(placeFields(plans.space, date, ahead[0]));
     const newDay = () => (date.value === first ? {} : { date: date.value });
     await form({
       title: words("changeSeries"),
@@ -140,7 +140,7 @@ const dateField = (value) => dateInput({ name: "date", required: true, value });
 
 async function newSeries(plans) {
   const date = dateField(plans.date);
-  const place = await placeFields(plans.space, date);
+  const place = await stillWanted(placeFields(plans.space, date));
   const repeat = choice(
     Object.entries(RULES).map(([name, rule]) => [rule, words(name)]),
     RULES.weekly,
@@ -185,7 +185,7 @@ async function newSeries(plans) {
  */
 async function join(plans, before) {
   const date = dateField(before ? dateOf(before.starts_at) : plans.date);
-  const place = await placeFields(plans.space, date, before, [["", translate("book.any-seat")]]);
+  const place = await stillWanted(placeFields(plans.space, date, before, [["", translate("book.any-seat")]]));
   const entry = await form({
     title: words(before ? "change" : "join"),
     content: [

@@ -11,7 +11,7 @@ import { spaceOf } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { editMeeting, roomOf } from "../rooms/attendees.js";
 import { act, cancelBooking, checkIn, comingDates, decline, seriesOf, takeAnother } from "./actions.js";
-import { checkInFrom, isCheckInOpen, loadMine } from "./data.js";
+import { isCheckInOpen, loadMine } from "./data.js";
 import { placeName } from "./labels.js";
 import { openMove } from "./move.js";
 import { writeOn } from "./notes.js";
@@ -45,12 +45,9 @@ export function bookingActions(booking, { changed, data, label }) {
   return node;
 }
 
-/**
- * Return the actions that may be the booking's button. Once check-in has opened, Cancel and Decline stay in the menu,
- * so that a second tap on Check in cannot hit them.
- */
+/** Return the actions that may be the booking's button. */
 function mostDueFirst(booking) {
-  if (clusterNow() < checkInFrom(booking)) return ["anotherSeat", "decline", "cancel"];
+  if (clusterNow() < Date.parse(booking.starts_at)) return ["anotherSeat", "checkIn", "decline", "cancel"];
   const isLastHour = Date.parse(booking.ends_at) - clusterNow() <= HOUR_MS;
   return ["anotherSeat", "checkIn", isLastHour && "extend", "leaveEarly"];
 }

@@ -1,5 +1,6 @@
 // The dialog that books a room: for whom, its title, attendees and repeat. The screen below it has chosen the time.
 
+import { stillWanted } from "../../lib/dialog.js";
 import { choice, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isStaff, nameOf, user } from "../../lib/session.js";
@@ -46,7 +47,7 @@ async function ownerField(spaceId) {
 /** Open the booking dialog for a room (a row of a `Day`) in these slots. Resolve when the dialog closes. */
 export async function bookRoom(day, row, first, last) {
   const { seat } = day.rows[row];
-  const owner = await ownerField(day.space.id);
+  const owner = await stillWanted(ownerField(day.space.id));
   const place = day.place(row, first, last);
   const { space_id, seat_id, starts_at, slots, here } = place;
   const title = titleField();

@@ -3,7 +3,7 @@
 
 import { clusterNow, onClock } from "../../lib/clock.js";
 import { itemList, linkButton, load, pageHead, placeholder } from "../../lib/components.js";
-import { dialog, whenClosed } from "../../lib/dialog.js";
+import { dialog, stillWanted, whenClosed } from "../../lib/dialog.js";
 import { el, fill, setOutdated } from "../../lib/dom.js";
 import { follow, followOwn, onReset } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
@@ -152,7 +152,7 @@ class RoomsScreen {
 
   /** Open a dialog that shows the meeting's row from "My bookings", with its actions. */
   async openMeeting(meeting) {
-    const data = await (this.mine ?? loadMine());
+    const data = await stillWanted(this.mine ?? loadMine());
     const reload = () => {
       box.close();
       this.mine = null;

@@ -222,6 +222,6 @@ function dayButton({ date, time }, text, act, { cost = "", terms = /** @type {an
   const name = [text, cost, dayInWords(date), hoursName(time.starts_at, time.ends_at), ...terms];
   return button([el("span", { text }), note([cost])], act, "week-book", {
     "aria-label": name.filter(Boolean).join(", "),
-    data: { name: `${date} book` },
+    data: { name: `${date} book`, writes: "" },
   });
 }

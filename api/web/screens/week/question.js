@@ -13,7 +13,7 @@ export function question(shownTo, answered) {
       await api.put("/api/v1/me/visibility", { shown_to: value });
       answered();
     };
-    return button(text, store, kind);
+    return button(text, store, kind, { "data-writes": true });
   };
   const isHidden = shownTo === "nobody";
   const wider = user().groups.length ? "groups" : "everybody";

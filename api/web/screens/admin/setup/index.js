@@ -56,7 +56,7 @@ function stepCard(guide, at, step, move) {
   const isLast = at === NAMES.length - 1;
   const next = el(
     "button",
-    { class: "main", form: "setup-form", id: "setup-next" },
+    { class: "main", form: "setup-form", id: "setup-next", data: { writes: name } },
     t(isLast ? "setup.finish" : "setup.next"),
   );
   const shape = el("form", { id: "setup-form", class: "admin-form" }, step.fields);

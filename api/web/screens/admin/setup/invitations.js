@@ -26,7 +26,9 @@ function invitation(links, kind, drawing, terms) {
   };
   const draw = () => {
     const made = links[kind];
-    const more = button(made.length ? t("setup.anotherLink") : translate("calendar.make"), create);
+    const more = button(made.length ? t("setup.anotherLink") : translate("calendar.make"), create, "", {
+      "data-writes": true,
+    });
     fill(
       place,
       made.map((url) => copyField(title, url)),

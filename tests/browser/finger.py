@@ -1,0 +1,63 @@
+"""Presses at a position that was chosen earlier. A locator cannot do that, because it finds its button anew."""
+
+from __future__ import annotations
+
+import random
+from pathlib import Path
+from typing import NamedTuple
+
+from playwright.async_api import Locator, Page
+
+
+class Choice(NamedTuple):
+    """What she has read: the button's text, and the text of its row, toast or bar."""
+
+    label: str
+    subject: str
+
+
+async def at_rest(page: Page) -> None:
+    """Wait until a page with a `Finger` has no request, held control or recent change."""
+    await page.evaluate("finger.atRest()")
+
+
+class Finger:
+    """A finger, or the Enter key, whose owner needs a moment to notice a change. `finger.js` keeps her time."""
+
+    def __init__(self, page: Page) -> None:
+        self.page = page
+        self.position: list[float] | None = None
+
+    @classmethod
+    async def on(cls, page: Page) -> Finger:
+        """Add a finger to a page that has yet to load."""
+        await page.add_init_script(path=Path(__file__).with_suffix(".js"))
+        return cls(page)
+
+    async def choose(self, button: Locator, *, by_key: bool = False) -> Choice:
+        """Move the finger over a button, or the focus to it."""
+        await button.wait_for()
+        await at_rest(self.page)
+        aim = await button.evaluate("(button, byKey) => finger.aim(button, byKey)", by_key)
+        self.position = aim["position"]
+        return Choice(aim["label"], aim["subject"])
+
+    async def choose_among(self, buttons: Locator, rng: random.Random, *, by_key: bool = False) -> Choice:
+        """Choose one of the buttons at random."""
+        await buttons.first.wait_for()
+        await at_rest(self.page)
+        return await self.choose(buttons.nth(rng.randrange(await buttons.count())), by_key=by_key)
+
+    async def wait_for_change(self) -> None:
+        """Wait until another button is under the finger, or else until the page is at rest."""
+        await self.page.evaluate("finger.untilChange()")
+
+    async def press(self) -> bool:
+        """Press, and return whether the chosen button had stayed as it was until then."""
+        if self.position is None:
+            await self.page.keyboard.press("Enter")
+        elif await self.page.evaluate("navigator.maxTouchPoints"):
+            await self.page.touchscreen.tap(*self.position)
+        else:
+            await self.page.mouse.click(*self.position)
+        return bool(await self.page.evaluate("finger.wasDeliberate()"))

@@ -1,0 +1,168 @@
+"""A press acts on what she saw: repeated taps and keys, the focus, late answers, and codes that are shown once."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.async_api import Locator, Page
+
+from tests.api.conftest import PASSWORD, Node
+from tests.api.support.responses import expect_ok
+from tests.browser.assertions import expect
+from tests.browser.booking import bar, close_ticket, tile
+from tests.browser.conftest import OpenPage
+from tests.browser.finger import Finger, at_rest
+from tests.browser.owners import MONDAY, booked, called, own_screen
+from tests.browser.pages import hold_requests
+from tests.browser.support.front_desk import open_busy_desk
+
+BOOK = f"book?space=hq&date={MONDAY}&hours=14:00-16:00"
+# Record the names of all controls that are held from now on.
+RECORD_HELD = """() => {
+    window.held = new Set();
+    const record = () => document.querySelectorAll("[data-held]").forEach((node) => held.add(node.ariaLabel));
+    new MutationObserver(record).observe(document.body, { subtree: true, attributes: true });
+}"""
+
+
+def row(page: Page, booking: dict) -> Locator:
+    return page.locator(f"[data-booking='{booking['id']}']")
+
+
+async def live_hours(node: Node) -> list[int]:
+    token = str((await node.tokens("alice"))["access_token"])
+    bookings = await expect_ok(await node.get("/history?status=confirmed", token))
+    return sorted(int(booking["starts_at"][11:13]) for booking in bookings["items"])
+
+
+async def finger_on(page: Page) -> Finger:
+    finger = await Finger.on(page)
+    await page.reload()
+    return finger
+
+
+@pytest.mark.parametrize("by_key", [False, True])
+async def test_second_press_on_cancel_keeps_the_next_booking(node: Node, open_page: OpenPage, by_key: bool):
+    alice = await node.user("alice")
+    first, second, _ = [await booked(node, alice, "A1", MONDAY, hour) for hour in (10, 12, 14)]
+    page = await own_screen(node, open_page, "mine", device="phone")
+    finger = await finger_on(page)
+    await finger.choose(row(page, first).locator("[data-act=cancel]"), by_key=by_key)
+    await finger.press()
+    await finger.wait_for_change()
+    await finger.press()
+    await at_rest(page)
+    await expect(row(page, first)).to_have_count(0)
+    if by_key:
+        await expect(row(page, second)).to_be_focused()
+        await page.keyboard.press("Enter")  # No timer protects her any more.
+        await at_rest(page)
+    assert await live_hours(node) == [12, 14]
+
+
+async def test_held_enter_picks_a_desk_and_does_not_book_it(node: Node, open_page: OpenPage):
+    await node.user("alice")
+    page = await own_screen(node, open_page, BOOK, device="phone")
+    await finger_on(page)
+    await expect(bar(page)).to_be_visible()
+    await at_rest(page)
+    await tile(page, "A2").focus()
+    await page.keyboard.down("Enter")
+    await expect(bar(page).locator(".main")).to_be_focused()
+    await at_rest(page)
+    await page.keyboard.down("Enter")
+    await page.keyboard.up("Enter")
+    await at_rest(page)
+    assert await live_hours(node) == []
+    await page.keyboard.press("Enter")
+    await expect(bar(page)).to_contain_text("Booked: Desk A2")
+
+
+@pytest.mark.parametrize("is_required", [False, True])
+async def test_cancel_is_visible_until_the_start_unless_a_check_in_is_due(
+    node: Node, open_page: OpenPage, is_required: bool
+):
+    if is_required:
+        await called(node, await node.admin(), "/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 15})
+    booking = await booked(node, await node.user("alice"), "A1", MONDAY, 10)
+    node.replica.set_clock(f"{MONDAY}T09:50:00+03:00")
+    page = await own_screen(node, open_page, "mine", device="phone")
+    if is_required:
+        finger = await finger_on(page)
+        await finger.choose(row(page, booking).locator("[data-act=checkIn]"))
+        await expect(row(page, booking).locator("[data-act=cancel]")).to_be_hidden()
+        await finger.press()
+        await finger.wait_for_change()
+        await finger.press()
+        await at_rest(page)
+    await expect(row(page, booking).locator("[data-act=cancel]")).to_be_visible()
+
+
+async def test_front_desk_holds_only_the_button_that_has_changed(node: Node, open_page: OpenPage):
+    page = await open_busy_desk(node, open_page, "desk?as=list")
+    await finger_on(page)
+    check_in = page.get_by_role("button", name="Check in: alice")
+    await check_in.hover()
+    await at_rest(page)
+    await page.evaluate(RECORD_HELD)
+    await check_in.click()
+    await expect(check_in).to_have_count(0)
+    await at_rest(page)
+    assert await page.evaluate("[...held]") == ["Extend: alice"]
+
+
+async def test_click_outlasts_a_redraw_between_down_and_up(node: Node, open_page: OpenPage):
+    page = await open_busy_desk(node, open_page, "desk?as=list")
+    await page.get_by_role("button", name="Check in: alice").hover()
+    await page.mouse.down()
+    await booked(node, await node.user("dave"), "A1", MONDAY, 18)
+    await expect(page.locator(".item", has_text="dave")).to_be_attached()
+    await page.mouse.up()
+    await expect(page.locator(".item", has_text="alice")).to_have_attribute("data-state", "here")
+
+
+async def test_focus_goes_to_the_next_row_where_rows_have_the_same_name(node: Node, open_page: OpenPage):
+    await node.user("alice")
+    for _ in range(2):
+        await node.post("/api/v1/auth/login", {"login": "alice", "password": PASSWORD})
+    page = await own_screen(node, open_page, "account?part=security")
+    others = page.locator("[data-session]:has(button)")
+    second = await others.nth(1).get_attribute("data-session")
+    await others.first.locator("button").press("Enter")
+    await expect(page.locator(f"[data-session='{second}']")).to_be_focused()
+
+
+async def test_late_answer_to_cancel_keeps_the_desk_that_she_has_picked_since(
+    node: Node, open_page: OpenPage
+):
+    await node.user("alice")
+    page = await own_screen(node, open_page, BOOK, device="phone")
+    await bar(page).locator(".main").tap()
+    may_answer = await hold_requests(page, "/cancel")
+    async with page.expect_request("**/cancel"):
+        await bar(page).get_by_role("button", name="Cancel booking").tap()
+    await close_ticket(page)
+    await tile(page, "A3").tap()
+    await expect(bar(page).locator("h2")).to_contain_text("Desk A3")
+    may_answer.set()
+    await expect(page.locator(".toast")).to_contain_text("Cancelled")
+    await expect(bar(page).locator("h2")).to_contain_text("Desk A3")
+
+
+async def test_escape_and_back_keep_a_secret_that_is_shown_once(node: Node, open_page: OpenPage):
+    await node.user("alice")
+    page = await own_screen(node, open_page, "mine")
+    await page.evaluate("location.hash = '#/account?part=security'")
+    await page.get_by_role("button", name="New token").click()
+    await page.locator("dialog [name=name]").fill("Script")
+    await page.locator("dialog [name=scope]").first.check()
+    await page.locator("dialog .main").click()
+    secret = page.locator("dialog[open] .secret")
+    await expect(secret).to_be_visible()
+    for _ in range(3):
+        await page.keyboard.press("Escape")
+        await page.locator("dialog").evaluate("dialog => dialog.requestClose()")  # As Android's Back does.
+        await page.go_back()
+        await expect(secret).to_be_visible()
+    assert "#/account" in page.url
+    await page.locator("dialog .main").click()
+    await expect(secret).to_have_count(0)
