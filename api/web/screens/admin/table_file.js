@@ -37,6 +37,7 @@ function lineText({ code, value, detail }) {
     return t("line.column-missing", { value: fieldName(value.replace(/_(id|at)$/, "")) });
   if (code === "unknown-space" && !value) return t("file.noSpace");
   if (code === "invalid-time" && !value) return t("line.missing-value");
+  if (code === "unsupported-file" && value) return t("file.otherFormat", { value });
   if (code === "too-many-rows")
     return t(`line.${code}`, { value: Number(value).toLocaleString(document.documentElement.lang) });
   return knows(`admin.line.${code}`) ? t(`line.${code}`, { value }) : detail;
