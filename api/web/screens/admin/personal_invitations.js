@@ -159,7 +159,8 @@ function changeAddress({ login, email }) {
 /** Build the card that shows a user's invitation status, with buttons to send or withdraw the invitation. */
 export function invitationCard(person, redraw) {
   const { id, invitation } = person;
-  const action = (text, work, kind) => button(text, () => work().finally(redraw), kind);
+  const action = (text, work, kind) =>
+    button(text, () => work().finally(redraw), kind, { "data-writes": true });
   const withdraw = () => api.delete(`/api/v1/admin/invitations/${invitation.id}`);
   const status = invitation
     ? t(invitation.mailed ? "person.mailed" : "person.linked", {
