@@ -11,7 +11,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.finger import Finger, at_rest
-from tests.browser.owners import MONDAY, booked, called, own_screen
+from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import hold_requests
 from tests.browser.support.front_desk import open_busy_desk
 
@@ -146,6 +146,18 @@ async def test_late_answer_to_cancel_keeps_the_desk_that_she_has_picked_since(
     may_answer.set()
     await expect(page.locator(".toast")).to_contain_text("Cancelled")
     await expect(bar(page).locator("h2")).to_contain_text("Desk A3")
+
+
+async def test_late_ticket_keeps_the_date_to_which_she_has_turned_since(node: Node, open_page: OpenPage):
+    await node.user("alice")
+    page = await own_screen(node, open_page, BOOK, device="phone")
+    may_answer = await hold_requests(page, "/api/v1/bookings")
+    await bar(page).locator(".main").tap()
+    await page.locator(f".date-strip [value='{TUESDAY}']").tap()
+    may_answer.set()
+    await expect(page.locator(".toast")).to_contain_text("Booked: Desk A1")
+    await expect(bar(page)).to_contain_text("Tuesday 24 November")
+    await expect(bar(page).locator(".main")).to_have_text("Book")
 
 
 async def test_escape_and_back_keep_a_secret_that_is_shown_once(node: Node, open_page: OpenPage):

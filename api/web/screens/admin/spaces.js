@@ -43,14 +43,15 @@ export function deletionCard(held) {
       return;
     await api.delete(adminPath("spaces", held.id));
     toast(t("desks.deleted", { what: name }));
-    go("admin/spaces");
+    if (node.isConnected) go("admin/spaces");
   };
-  return section(
+  const node = section(
     t("deleteSpace"),
     "admin-form",
     el("p", { text: t("deleteSpaceHint") }),
     el("div", { class: "row" }, button(t("deleteSpace"), remove, "danger")),
   );
+  return node;
 }
 
 function card({ space, retired }) {

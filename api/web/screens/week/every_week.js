@@ -45,7 +45,7 @@ export function everyWeek(week) {
     el("span", { text: translate("week.everyWeek") }),
     ...lines.map((text) => el("small", {}, withTimes(text))),
   ];
-  return button(content, click, "quiet week-every", { data: { name: "every" } });
+  return button(content, click, "quiet week-every", { data: { name: "every", writes: "" } });
 }
 
 /** Return the coming desks, by date, of the days that do not repeat yet. */
