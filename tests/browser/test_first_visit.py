@@ -180,6 +180,7 @@ async def test_whole_plan_and_book_button_fit_a_laptop(
     assert drawing["y"] + drawing["height"] <= height
     assert drawing["x"] + drawing["width"] <= card["x"]
     assert drawing["width"] > 500, "the desks' names stay readable"
+    assert (await page.locator(".book-tools").bounding_box())["height"] < 50, "the tools take one line"
 
 
 async def test_dark_plan_has_a_legend_and_no_white_sheet(demo: str, open_page: OpenPage) -> None:
