@@ -338,8 +338,11 @@ async def test_public_holidays_and_csv_days_are_added_as_closures(
     await press_in_dialog(page, "Apply")
     await expect(page.locator("main")).to_contain_text("Epiphany")
     await page.get_by_role("button", name="Import…").click()
-    for day, result in (("02/03/2099", "Line 2"), ("02.03.2099", "2099-03-02")):
-        table = f"first;reason\n{day};Painting\n".encode()
+    for table, result in (
+        (b"BEGIN:VCALENDAR\nEND:VCALENDAR\n", "This file is iCalendar (.ics), not a table"),
+        (b"first;reason\n02/03/2099;Painting\n", "Line 2"),
+        (b"first;reason\n02.03.2099;Painting\n", "2099-03-02"),
+    ):
         await (
             dialog(page)
             .locator("[name=file]")
