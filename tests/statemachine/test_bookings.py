@@ -57,6 +57,21 @@ def test_overlapping_booking_is_refused_and_adjacent_is_accepted(
     assert world.book("b3", "A2", start, slots, user="bob").ok
 
 
+@pytest.mark.parametrize("crossing_first", [True, False])
+@pytest.mark.parametrize(("hour", "code"), [(-2, "ok"), (-1, "seat-taken"), (0, "seat-taken"), (1, "ok")])
+def test_booking_across_midnight_utc_holds_its_seat_on_both_days(
+    hour: int, code: str, *, crossing_first: bool
+) -> None:
+    """Occupancy is stored by UTC day. One booking lasts from 23:00 to 01:00, and the other for one hour near midnight."""
+    world, midnight = World(), (TODAY + 1) * CELLS_PER_DAY
+    grid = world.grid((midnight - 4 * HOUR, 8))
+    crossing, short = (midnight - HOUR, 2), (midnight + hour * HOUR, 1)
+    first, second = (crossing, short) if crossing_first else (short, crossing)
+    world.booked("b1", "A1", *first, grid=grid)
+    assert world.book("b2", "A1", *second, user="bob", grid=grid).code == code
+    assert complaints(world.state) == []
+
+
 # MRBS had this bug: a user occasionally got a booking inside another booking of the same room.
 # https://github.com/meeting-room-booking-system/mrbs-code/issues/2533
 def test_overlap_is_detected_between_bookings_with_differently_aligned_slots() -> None:
