@@ -107,3 +107,13 @@ async def test_personal_data_export_has_booking_histories_and_calendar_feeds_wit
     exported = await (await node.get("/api/v1/me/export", alice)).json()
     assert exported["histories"][booking_id][-1]["reason"] == "a burst pipe"
     assert exported["calendars"] == [feed | {"path": None, "url": None}]
+
+
+async def test_whoever_manages_a_meeting_can_learn_its_title_by_joining_it(room_office) -> None:
+    node, clerk = room_office.node, await create_clerk(room_office.node)
+    meeting = await room_office.book(subject="Budget")
+    assert (await room_office.get(meeting, clerk))["subject"] is None
+    assert (
+        await node.put(f"{meeting}/attendees", {"attendees": [{"user_id": await id_of(node, clerk)}]}, clerk)
+    ).ok
+    assert (await room_office.get(meeting, clerk))["subject"] == "Budget"
