@@ -1,4 +1,7 @@
-"""Authorisation of reads. It uses the role from `acting_user`, which may be lower than the user's stored role."""
+"""Authorisation of reads. It uses the role from `acting_user`, which may be lower than the user's stored role.
+
+The state machine's own helpers know of that lower role only while a command is applied, so a read must not rely on them.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +18,12 @@ from deskraft.statemachine.state import State
 
 def acting_user(state: State, session: Session) -> User:
     """Return the session's user with their effective role. An administrator's token without `admin:` scopes has the role `user`."""
-    user = state.accounts.users[session.user_id]
-    if user.role == "admin" and (token := state.accounts.tokens.get(session.id)) and not token.has_role:
+    return as_authenticated(state, state.accounts.users[session.user_id], session.id)
+
+
+def as_authenticated(state: State, user: User, session_id: str) -> User:
+    """Return the user with the role that this session or access token carries."""
+    if user.role == "admin" and (token := state.accounts.tokens.get(session_id)) and not token.has_role:
         return replace(user, role="user")
     return user
 
@@ -28,7 +35,20 @@ def acts_as_staff(state: State, user: User, space_id: str) -> bool:
 
 def may_see(state: State, user: User, record: Booking | Assignment) -> bool:
     """Return whether the user owns the booking or fixed desk, is the owner's deputy, is staff of its space, or is an administrator."""
-    return acts_for(state, user, record.user_id) or acts_as_staff(state, user, record.space_id)
+    return acts_for_in(state, user, record.user_id, record.space_id)
+
+
+def managed_booking(state: State, user: User | None, booking_id: str) -> Booking | None:
+    """Return the unarchived booking if the user may see and change it, else None. An anonymous caller is None."""
+    booking = state.bookings.by_id.get(booking_id)
+    if user is None or booking is None or not may_see(state, user, booking):
+        return None
+    return booking
+
+
+def acts_for_in(state: State, user: User, owner_id: str, space_id: str) -> bool:
+    """Return whether the user may act for the owner in this space: as the owner, a deputy, its staff or an administrator."""
+    return acts_for(state, user, owner_id) or acts_as_staff(state, user, space_id)
 
 
 def acts_for(state: State, user: User, owner_id: str) -> bool:

@@ -187,7 +187,8 @@ def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int
     ),
 )
 async def suggest(context: RequestContext, _: None) -> web.Response:
-    state, reader_id = await context.read_optional_user()
+    state, reader = await context.read_optional_user()
+    reader_id = reader.id if reader else ""
     query = context.query
     if ("time" in query) == ("part" in query):
         raise parameter_error("time", "give exactly one of `time` and `part`")
@@ -218,7 +219,7 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
         if (space := state.spaces.by_id.get(listed.id)) is None:
             continue
         try:
-            purpose = purpose_of(state, query, reader_id, space)
+            purpose = purpose_of(state, query, reader, space)
             start_cell, slots = _time_in(context, state, space, now_ms, running=purpose.begun)
             criteria = wanted_in(query, state, space)
         except ApiError as refusal:

@@ -8,6 +8,7 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import error_of
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import managed_booking
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, booking_response
 from deskraft.api.booking.moves import execute_on_booking
 from deskraft.api.booking.series.commands import local_start
@@ -15,7 +16,6 @@ from deskraft.api.core.local_time import grid_for
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.series.plans import dates_of
 from deskraft.statemachine.booking.undo.model import RestoreBooking
@@ -48,7 +48,7 @@ async def restore(context: RequestContext, body: EmptyBody) -> web.Response:
     user_id = context.identity().user_id
 
     def build_command(state: State, booking: Booking, space: Space) -> RestoreBooking | None:
-        if user_id not in state.accounts.users or booking_for(state, user_id, booking.id) is None:
+        if managed_booking(state, context.unchecked_user(state), booking.id) is None:
             return None
         slots, rest = divmod(booking.end_cell - booking.start_cell, space.slot_cells)
         if is_restorable(state, user_id, booking):

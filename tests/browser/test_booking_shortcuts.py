@@ -184,6 +184,22 @@ async def test_user_with_delegated_access_books_and_cancels_for_colleague(
     assert states == ["cancelled"]
 
 
+async def test_deputy_books_a_series_for_the_colleague_and_not_for_herself(
+    node: Node, open_page: OpenPage, alice: str
+) -> None:
+    bob = await node.user("bob")
+    assert (await node.put("/api/v1/me/deputies", {"logins": ["alice"]}, bob)).status == 204
+    page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}")
+    await cell(page, "Desk A3, 10:00").click()
+    await bar(page).get_by_label("Who it’s for").select_option("For bob")
+    await repeat_until(page, "2026-12-08")
+    async with page.expect_response("**/api/v1/series"):
+        await bar(page).get_by_role("button", name="Book", exact=True).click()
+        await accept_dates(page)
+    owners = [booking.user_id for booking in node.replica.state.bookings.by_id.values()]
+    assert owners == [await id_of(node, bob)] * 3
+
+
 async def test_recurring_booking_result_names_limit_that_prevented_a_date(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:

@@ -10,6 +10,7 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.person_lookup import known_to
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import managed_booking
 from deskraft.api.booking.bookings.attendees import AttendeesBody, invitations_of
 from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_response
 from deskraft.api.booking.people_search import matching_people
@@ -19,7 +20,6 @@ from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import directory_of
 from deskraft.api.core.views.serializers import staff_of
-from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.rooms.model import DeclineMeeting, SetAttendees
 from deskraft.wire.bookings import BookingView, PeopleView
 
@@ -46,8 +46,8 @@ ROUTES = Routes()
 async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Response:
     """New attendees are invited, and removed attendees get a cancellation. The remaining attendees keep their responses."""
     booking_id = path_id(context, "booking_id", "booking-not-found")
-    user_id = context.identity().user_id
-    booking = booking_for(await context.read_state(), user_id, booking_id)
+    state = await context.read_state()
+    booking = managed_booking(state, context.unchecked_user(state), booking_id)
     organiser_id = "" if booking is None else booking.user_id
     invitations = invitations_of(
         context, body.attendees, body.language, organiser_id, () if booking is None else (booking.id,)

@@ -76,9 +76,8 @@ async def search(context: RequestContext, _: None) -> web.Response:
     If no room is available, `alternatives` lists up to three of the nearest times on that day or in the following week. The
     error returned with `explain` also includes `alternatives`.
     """
-    identity = context.identity_if_given()
-    state = await context.read_state()
-    reader_id = context.user_of(state, identity).id if identity else ""
+    state, reader = await context.read_optional_user()
+    reader_id = reader.id if reader else ""
     query, now_ms = context.query, context.services.replica.now_ms()
     space_id = query.get("space_id")
     if space_id is not None and (space_id not in state.spaces.by_id or is_retired(state, space_id)):
@@ -94,7 +93,7 @@ async def search(context: RequestContext, _: None) -> web.Response:
         if space is None or room.seat_id not in state.spaces.labels_of(space):
             continue
         try:
-            purpose = purpose_of(state, query, reader_id, space)
+            purpose = purpose_of(state, query, reader, space)
             start_cell = cell_of_local(space, query["date"], query["time"])
             criteria = wanted_in(query, state, space)
         except ApiError as refusal:

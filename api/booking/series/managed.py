@@ -7,6 +7,7 @@ from collections.abc import Callable
 from deskraft.api.auth.booking_lookup import visible_series
 from deskraft.api.auth.handlers import execute_resolved
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_for_in
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body
 from deskraft.statemachine.booking.on_behalf import may_manage, spaces_of
@@ -18,18 +19,24 @@ from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 
 
-def _managed(context: RequestContext, state: State) -> Series | None:
+def managed_series(context: RequestContext, state: State) -> Series | None:
     """Return the series in the path, or None unless it is in the state and the caller may change it."""
     series = state.bookings.series.get(context.request.match_info["series_id"])
-    if series is None or not may_manage(
-        state, context.identity().user_id, series.user_id, spaces_of(state, series)
-    ):
+    user = context.unchecked_user(state)
+    if series is None or user is None:
+        return None
+    space_ids = spaces_of(state, series)
+    if not all(acts_for_in(state, user, series.user_id, space_id) for space_id in space_ids):
+        return None
+    if not may_manage(
+        state, user.id, series.user_id, space_ids
+    ):  # Older rules let only the owner change a series.
         return None
     return series
 
 
 async def _refusal_of_unmanaged(context: RequestContext) -> ApiError:
-    """Return the error for a series that `_managed` does not return, which may be in the archive."""
+    """Return the error for a series that `managed_series` does not return, which may be in the archive."""
     replica, series_id = context.services.replica, context.request.match_info["series_id"]
     if series_id in replica.state.bookings.series:
         return ApiError("series-not-found")
@@ -43,7 +50,7 @@ async def execute_on_series(
     """Build and execute a command for the series in the path. Return the outcome, even a refusal."""
 
     def build_command(state: State) -> Command | None:
-        series = _managed(context, state)
+        series = managed_series(context, state)
         return None if series is None else build(state, series)
 
     try:
@@ -55,8 +62,7 @@ async def execute_on_series(
 
 
 async def read_managed(context: RequestContext) -> tuple[State, Series]:
-    identity, state = context.identity(), await context.read_state()
-    context.user_of(state, identity)
-    if (series := _managed(context, state)) is None:
+    state, _ = await context.read_user()
+    if (series := managed_series(context, state)) is None:
         raise await _refusal_of_unmanaged(context)
     return state, series

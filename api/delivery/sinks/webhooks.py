@@ -173,6 +173,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
 )
 async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
     """For `overlap_hours`, deliveries are signed with both the old and the new secret."""
+    await require_admin(context)  # Naming the new key may write to the log.
     name = await _new_key_name(context)
     command = RotateWebhook(_sink_id(context), name, body.overlap_hours * HOUR_MS)
     outcome = await submit(context, command, body)

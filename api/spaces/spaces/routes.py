@@ -9,6 +9,7 @@ from typing import Any, get_args
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import managed_booking
 from deskraft.api.core.json_encoding import encode, pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, local_date, window_of
 from deskraft.api.core.problems import ApiError, parameter_error
@@ -21,7 +22,7 @@ from deskraft.api.core.views.serializers import is_retired, space_etag, space_vi
 from deskraft.api.spaces.spaces.availability import ALL_SEATS, DayPages, Wanted
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
-from deskraft.statemachine.booking.bookings.cancellation import booking_for
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_CONDITIONS
@@ -114,7 +115,7 @@ def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
 )
 async def list_spaces(context: RequestContext, _: None) -> web.Response:
     """Lists the spaces oldest first. Retired spaces are omitted."""
-    state, reader_id = await context.read_optional_user()
+    state, reader_id = await context.read_optional_user_id()
     cache = context.services.response_cache
     closed = {
         space_id: tuple(closed_zones(state, reader_id, space_id))
@@ -170,7 +171,7 @@ def _outages(view: SpaceView) -> Iterator[OutageView]:
     problems=("not-found",),
 )
 async def get_space(context: RequestContext, _: None) -> web.Response:
-    state, reader_id = await context.read_optional_user()
+    state, reader_id = await context.read_optional_user_id()
     view = space_view(_space_in_path(context, state), state, reader_id)
     return json_response(view, context.index, extra=(space_etag(view),))
 
@@ -194,22 +195,23 @@ async def get_space(context: RequestContext, _: None) -> web.Response:
 )
 async def availability(context: RequestContext, _: None) -> web.Response:
     """Returns the state of each slot of each seat. For an authenticated caller, it also shows their own bookings and limits."""
-    state, reader_id = await context.read_optional_user()
+    state, reader = await context.read_optional_user()
+    reader_id = reader.id if reader else ""
     space = _space_in_path(context, state)
     services = context.services
     criteria = wanted_in(context.query, state, space)
     page = services.features[DayPages].page(state, space, context.query["date"], criteria)
     now_ms = services.replica.now_ms()
-    moved = _moved_booking(state, space, reader_id, context.query.get("booking_id"))
+    moved = _moved_booking(state, space, reader, context.query.get("booking_id"))
     return raw_json_response(
         page.content(services.response_cache, state, space, reader_id, now_ms, moved), context.index
     )
 
 
-def _moved_booking(state: State, space: Space, reader_id: str, booking_id: str | None) -> Booking | None:
+def _moved_booking(state: State, space: Space, reader: User | None, booking_id: str | None) -> Booking | None:
     if booking_id is None:
         return None
-    booking = booking_for(state, reader_id, booking_id) if reader_id else None
+    booking = managed_booking(state, reader, booking_id)
     if booking is None or booking.space_id != space.id or booking.status not in LIVE:
         raise ApiError("booking-not-found")
     return booking

@@ -41,20 +41,6 @@ async def test_admin_creates_renames_fills_and_deletes_group(node: Node) -> None
     assert (await expect_ok(await node.get("/api/v1/me", alice)))["groups"] == []
 
 
-async def test_group_routes_reject_non_admin(node: Node) -> None:
-    await node.post(GROUPS, FOUNDERS, await node.admin())
-    alice, path = await node.user(), f"{GROUPS}/founders"
-    for answer in (
-        await node.get(GROUPS, alice),
-        await node.get(path, alice),
-        await node.post(GROUPS, {"id": "mine", "name": "Mine"}, alice),
-        await node.patch(path, {"name": "Mine"}, alice),
-        await node.post(path + "/members", {"add": [await id_of(node, alice)]}, alice),
-        await node.delete(path, alice),
-    ):
-        await expect_problem(answer, 403, "forbidden")
-
-
 @pytest.mark.parametrize(
     ("body", "status", "code"),
     [

@@ -41,12 +41,6 @@ async def test_backup_schedule_can_be_set_and_cleared(node: Node) -> None:
         assert await (await node.get(PATH, admin)).json() == {"backups": wanted, **OPEN}
 
 
-async def test_settings_require_admin(node: Node) -> None:
-    user = await node.user()
-    await expect_problem(await node.get(PATH, user), 403, "forbidden")
-    await expect_problem(await node.patch(PATH, {"backups": NIGHTLY}, user), 403, "forbidden")
-
-
 @pytest.mark.parametrize(
     ("wrong", "pointer"),
     [

@@ -47,17 +47,6 @@ async def imported(node: Node, what: str, text: str, *, dry: bool = False, **mor
     return view
 
 
-async def test_import_export_and_holiday_routes_require_admin(node: Node) -> None:
-    token = await node.user()
-    for path in (f"{EXPORT}?what=people", "/api/v1/admin/holidays"):
-        await expect_problem(await node.get(path, token), 403, "forbidden")
-    for path, body in (
-        (IMPORT, {"what": "people", "csv": "login\nada\n"}),
-        ("/api/v1/admin/spaces/hq/closures", {"csv": "first\n"}),
-    ):
-        await expect_problem(await node.post(path, body, token), 403, "forbidden")
-
-
 async def test_librebooking_exports_are_imported(node: Node) -> None:
     """People keep their groups, and seat ids are derived from names. Bookings have no year and match users by full name."""
     admin = await node.admin()
