@@ -170,6 +170,7 @@ Code = Literal[
     "too-late-to-cancel",
     "too-late-to-book",
     "no-plan",  # The holder has no monthly plan of that unit.
+    "has-plan",  # A plan cannot start on a date, because the holder already has a plan of that unit.
     "no-pass",  # The user has too few passes; the result has the needed and the remaining amount.
     "pass-expired",  # The granted pass would already be expired.
     "balance-too-low",  # The correction would make the pass balance negative.

@@ -8,7 +8,7 @@ from datetime import date
 
 import pytest
 
-from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import LIVE, CancelBooking
@@ -41,8 +41,7 @@ class RandomPlanHolder:
         self.unit = "desk_hour" if seed % 3 else "day"
         self.world = world = premises_at(VERSION)
         assert world.do(NoteZoneData(world.state.spaces.by_id["hq"].timezone, ((0, 0),)), scope="zones:").ok
-        assert world.admin(PutGroup("team", "Team", new=True)).ok
-        assert world.admin(ChangeGroup("team", ("ann",), ())).ok
+        self._create_team()
         self.first_day = self.today
         self.set_policy()
         self.sell_plan()
@@ -50,6 +49,10 @@ class RandomPlanHolder:
     @property
     def today(self):
         return EPOCH_DAY + self.world.now_ms // DAY_MS
+
+    def _create_team(self):
+        assert self.world.admin(PutGroup("team", "Team", new=True)).ok
+        assert self.world.admin(ChangeGroup("team", ("ann",), ())).ok
 
     def _key(self):
         return AccountKey(*self.rng.choice((("ann", ""), ("ann", ""), ("", "team"))), self.unit)
@@ -83,7 +86,27 @@ class RandomPlanHolder:
         renews_on = self.today + self.rng.randint(1, 5)
         lot = Lot(self._amount(), renews_on - 1, (renews_on - EPOCH_DAY) * DAY_MS)
         kind = self.rng.choice(("own-month", "own-month", "own-month", "any-date"))
-        assert self.world.admin(StartPlan(self._key(), lot, date.fromordinal(renews_on).day, 0, "", kind)).ok
+        starts_on = self.rng.choice((0, renews_on)) if kind == "own-month" else 0
+        command = StartPlan(self._key(), lot, date.fromordinal(renews_on).day, 0, "", kind, starts_on)
+        assert self.world.admin(command).code in ("ok", "has-plan")
+
+    def correct(self):
+        lot = Lot(self.rng.choice((-1, 1)) * UNITS[self.unit].scale)
+        correction = Adjustment(
+            "correct", self._key(), lot, "A mistake", self.rng.choice(("", "pack", "month"))
+        )
+        self.world.admin(AdjustPasses((correction,)))
+
+    def replace_team(self):
+        """Delete the team with whatever it owes, and create another with the same id."""
+        key = AccountKey("", "team", self.unit)
+        account = self.world.state.passes.accounts.get(key)
+        if account is not None and account.balance:
+            self.world.admin(
+                AdjustPasses((Adjustment("correct", key, Lot(-account.balance), "They have left"),))
+            )
+        if self.world.admin(RemoveGroup("team")).ok:
+            self._create_team()
 
     def stop_plan(self):
         self.world.admin(StopPlan(self._key()))
@@ -141,6 +164,8 @@ WEIGHTS = {
     RandomPlanHolder.sell_pack: 1,
     RandomPlanHolder.set_policy: 1,
     RandomPlanHolder.wait: 1,
+    RandomPlanHolder.correct: 1,
+    RandomPlanHolder.replace_team: 1,
 }
 
 
@@ -159,11 +184,12 @@ def run(seed):
         ), (seed, step)
     in_ledger = Counter()
     for line in state.passes.ledger.values():
-        in_ledger[line.key, line.day] += line.amount if line.kind == "advanced" else 0
-    accounts = state.passes.accounts.values()
-    assert in_ledger == Counter(
-        {(account.key, advance.day): advance.amount for account in accounts for advance in account.advances}
-    )
+        in_ledger[line.group_name or line.key, line.day] += line.amount if line.kind == "advanced" else 0
+    in_accounts = Counter()
+    for account in state.passes.accounts.values():
+        holder = account.former_group.name if account.former_group else account.key
+        in_accounts.update({(holder, advance.day): advance.amount for advance in account.advances})
+    assert in_ledger == in_accounts
     assert differences(state) == []
     return was_not_covered
 

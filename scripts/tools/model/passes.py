@@ -15,6 +15,7 @@ def violations(state: State) -> list[str]:
     granted + corrected = spent + expired + balance; no amount is negative; and the spent amount equals the bookings' payments.
     """
     passes, found = state.passes, []
+    former = {account.number: key for key, account in passes.accounts.items() if account.former_group}
     held: Counter[AccountKey] = Counter()
     drawn: Counter[tuple[AccountKey, int]] = Counter()
     days: dict[tuple[str, str, int], Paid] = {}
@@ -37,10 +38,11 @@ def violations(state: State) -> list[str]:
             is_first = paid.key.unit != "day" or desk_day not in days
             if paid.key.unit == "day" and _is_second_charge(days.setdefault(desk_day, paid), paid):
                 found.append(f"{booking_id} pays again for a desk day")
-            account = passes.accounts.get(paid.key)
+            key = former.get(paid.account_number, paid.key)
+            account = passes.accounts.get(key)
             if is_first and account is not None and account.number == paid.account_number:
-                held[paid.key] += paid.lot.amount
-                drawn[paid.key, paid.day] += paid.lot.amount if paid.lot.drawn else 0
+                held[key] += paid.lot.amount
+                drawn[key, paid.day] += paid.lot.amount if paid.lot.drawn else 0
     # Archiving a booking or erasing its user deletes its payment, so totals match exactly only if neither has happened.
     has_all = not state.archive.mark.rows and all(user.login_key for user in state.accounts.users.values())
     for key, account in passes.accounts.items():
@@ -49,7 +51,11 @@ def violations(state: State) -> list[str]:
             found.append(f"the passes of {key} do not add up")
         if min(account.spent, account.expired, *(lot.amount for lot in account.lots)) < 0:
             found.append(f"the passes of {key} are negative")
-        if account.spent < held[key] or (has_all and account.spent != held[key]):
+        if account.former_group and (account.lots or account.plan):
+            found.append(f"{key} belongs to a deleted group, and has passes or a plan")
+        # A deleted group's account gets back only what it still owes.
+        is_exact = has_all and not account.former_group
+        if account.spent < held[key] or (is_exact and account.spent != held[key]):
             found.append(f"{key} has spent {account.spent}, and bookings hold {held[key]}")
         if any(lot.drawn for lot in account.lots):
             found.append(f"{key} can spend passes that were drawn ahead")

@@ -22,6 +22,7 @@ def note(
     kind: HistoryEntryKind,
     by_user_id: str,
     reason: str = "",
+    left_cell: int = 0,
 ) -> None:
     """Append the change from `before` to `after` to the history. Call this before recording the event, as both share one revision."""
     if before.id not in tables.bookings.steps_by_booking:
@@ -29,13 +30,16 @@ def note(
             kind == "cancelled"
             and by_user_id == before.user_id
             and not reason
+            and not left_cell
             and before.status == "confirmed"
         ):
             return  # No history entry is needed: the booking record shows this cancellation.
         tables.bookings.add_history_entry(
             _history_entry(before, before.status, before.created_at_ms, before.user_id, "")
         )
-    tables.bookings.add_history_entry(_history_entry(after, kind, context.now_ms, by_user_id, reason))
+    tables.bookings.add_history_entry(
+        _history_entry(after, kind, context.now_ms, by_user_id, reason, left_cell)
+    )
 
 
 def note_made(tables: Tables, booking: Booking, by_user_id: str) -> None:
@@ -102,7 +106,7 @@ def placing_step(tables: Tables, booking: Booking) -> BookingChange:
 
 
 def _history_entry(
-    booking: Booking, kind: HistoryEntryKind, at_ms: int, by_user_id: str, reason: str
+    booking: Booking, kind: HistoryEntryKind, at_ms: int, by_user_id: str, reason: str, left_cell: int = 0
 ) -> BookingChange:
     return BookingChange(
         booking.id,
@@ -115,4 +119,5 @@ def _history_entry(
         booking.start_cell,
         booking.end_cell,
         booking.revision,
+        left_cell,
     )

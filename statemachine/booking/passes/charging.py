@@ -21,7 +21,15 @@ from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Attendance, Booking, BookSeat
 from deskraft.statemachine.booking.passes import bills, deprecated, prices
 from deskraft.statemachine.booking.passes.dues import Dues, amounts, union, within
-from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, AccountKey, Cause, Lot, Paid, Payment
+from deskraft.statemachine.booking.passes.model import (
+    ELSEWHERE_EXPIRY,
+    PAID_ELSEWHERE,
+    AccountKey,
+    Cause,
+    Lot,
+    Paid,
+    Payment,
+)
 from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
@@ -190,10 +198,9 @@ def note_prepaid(tables: Tables, context: ApplyContext, booking: Booking, want: 
         for due in prices.price(tables, unit, want)
         if not is_per_date(unit) or not tables.passes.is_day_charged((booking.user_id, due.space_id, due.day))
     )
-    # The expiry time 0 makes a booking use this payment before any real pass.
     key = AccountKey(booking.user_id, "", unit)
     paid = tuple(
-        Paid(key, PAID_ELSEWHERE, Lot(amount, expires_ms=0), item.space_id, item.day)
+        Paid(key, PAID_ELSEWHERE, Lot(amount, expires_ms=ELSEWHERE_EXPIRY), item.space_id, item.day)
         for item, amount in amounts(dues).items()
     )
     context.work += TRIAL_WORK * (1 + len(paid))

@@ -17,8 +17,13 @@ LineKind = Literal[
 # The reason for a ledger line; empty for an ordinary booking, cancellation or expiry.
 Cause = Literal["", "moved", "unavailable", "staff", "declined", "promotion", "erased", "import"]
 NEVER_MS = 1 << 62  # The expiry time of passes that never expire.
+# The `expires_ms` of passes that stand for a payment outside Deskraft. It sorts first, so a booking uses them before any real pass.
+ELSEWHERE_EXPIRY = 0
 # The `account_number` of passes that stand for a payment outside Deskraft. No account has it.
 PAID_ELSEWHERE = 0
+NO_DATE = (
+    0  # In place of a date ordinal: the passes have no such limit. A lot without `valid_from` is a pack.
+)
 LAST_DATE = 3_652_059  # The date ordinal of 9999-12-31.
 
 
@@ -34,18 +39,23 @@ class Lot(Record, frozen=True):
     """An amount of passes with the same expiry terms.
 
     `expires_on` is the last date on which the passes can be spent, and `valid_until` is the last date that they can pay for.
-    Both are date ordinals, or 0 for none. `expires_ms` is the end of the earlier of the two dates.
+    Both are date ordinals, or NO_DATE. `expires_ms` is the end of the earlier of the two dates.
 
     Only a month of an own-month plan has `valid_from`, the first date that it can pay for. `drawn` marks passes that a booking
     took before their month began (`months.py`).
     """
 
     amount: int
-    expires_on: int = 0
+    expires_on: int = NO_DATE
     expires_ms: int = NEVER_MS
-    valid_until: int = 0
-    valid_from: int = 0
+    valid_until: int = NO_DATE
+    valid_from: int = NO_DATE
     drawn: bool = False
+
+    @property
+    def is_pack(self) -> bool:
+        """Whether the lot is a pack, and not a month of an own-month plan. A month of an any-date plan counts as a pack."""
+        return self.valid_from == NO_DATE
 
     @property
     def terms(self) -> tuple[int, int]:
@@ -60,7 +70,11 @@ class Lot(Record, frozen=True):
     @property
     def priority(self) -> tuple[bool, int, int]:
         """The sort key for spending: a payment made elsewhere, then a plan's own month, then the lot that expires first."""
-        return self.expires_ms > 0 and not self.valid_from, self.expires_ms, self.valid_until or LAST_DATE
+        return (
+            self.expires_ms > ELSEWHERE_EXPIRY and self.is_pack,
+            self.expires_ms,
+            self.valid_until or LAST_DATE,
+        )
 
     @property
     def order(self) -> tuple[int, int]:
@@ -87,6 +101,7 @@ class MonthlyPlan(Record, frozen=True):
     unannounced: int = 0  # The amount of a renewal whose event the timer has not recorded yet.
     own_month: bool = False  # From the next renewal on, each month pays only for its own dates.
     resumed: bool = False  # The overdue renewal follows a pause.
+    pending: bool = False  # The plan has granted nothing yet, and starts on `renews_on`.
 
     @property
     def due_ms(self) -> int:
@@ -121,6 +136,19 @@ class Advance(Record, frozen=True):
         return (self.day + ADVANCE_KEPT_DAYS - EPOCH_DAY) * CELLS_PER_DAY * CELL_MS
 
 
+class FormerGroup(Record, frozen=True):
+    """A deleted group that still owes advances. Its account is deleted when it has none left, but not before `kept_until_ms`."""
+
+    id: str
+    name: str
+    kept_until_ms: int
+
+
+def former_key(key: AccountKey, account_number: int) -> AccountKey:
+    """Return the key that a group's account has after the group is deleted, when a new group may take its id. No id has a space."""
+    return key._replace(group_id=f"{key.group_id} {account_number}")
+
+
 class PassAccount(Record, frozen=True):
     """The passes of one holder and unit. `number` distinguishes the account from that of a deleted group with the same id.
 
@@ -138,6 +166,9 @@ class PassAccount(Record, frozen=True):
     plan: MonthlyPlan | None = None
     advances: tuple[Advance, ...] = ()
     months: tuple[PlanMonth, ...] = ()
+    former_group: FormerGroup | None = (
+        None  # If set, the account has only advances, and its key is a `former_key`.
+    )
 
     @property
     def balance(self) -> int:
@@ -146,7 +177,7 @@ class PassAccount(Record, frozen=True):
 
     def amount_with(self, terms: tuple[int, int]) -> int:
         """Return the remaining amount of the lot with these expiry dates, or 0. A month of an own-month plan does not count."""
-        return next((lot.amount for lot in self.lots if lot.terms == terms and not lot.valid_from), 0)
+        return next((lot.amount for lot in self.lots if lot.terms == terms and lot.is_pack), 0)
 
     def amount_of(self, like: Lot) -> int:
         """Return the remaining amount of the lot with the same identity, or 0."""
@@ -240,7 +271,8 @@ class LedgerLine(Record, frozen=True):
     reverses: int = 0
     carried: bool = False  # True for the sum of old lines of a full ledger.
     monthly_amount: int = 0  # The plan's amount, in a line that starts, renews or changes a plan.
-    valid_from: int = 0
+    valid_from: int = 0  # In a line that sets up a pending plan, the date on which the plan starts.
+    group_name: str = ""  # The holder's name, if the holder is a deleted group.
 
 
 class Adjustment(Record, frozen=True):
@@ -248,12 +280,15 @@ class Adjustment(Record, frozen=True):
 
     `grant` adds the lot. `correct` needs a reason and may have a negative amount, which is deducted earliest expiry first.
     `set` adds or deducts the difference from the amount that the holder has with the same expiry dates.
+
+    With `applies_to`, a correction changes only the pack with exactly the lot's dates, or only the plan's current month.
     """
 
     kind: Literal["grant", "correct", "set"]
     key: AccountKey
     lot: Lot
     reason: str = ""
+    applies_to: Literal["", "pack", "month"] = ""
 
 
 class AdjustPasses(Record, frozen=True, tag=300):
@@ -267,6 +302,9 @@ class StartPlan(Record, frozen=True, tag=301):
 
     If the holder already has a plan of that unit, nothing is granted, and the new amount applies from that plan's next renewal.
     An empty `pays_for` keeps the kind of that plan, and starts a first plan as `any-date`.
+
+    `starts_on` is the first date of an own-month plan, and is refused if the holder has a plan. If that date is still to come,
+    `lot` ends on the day before it, and is not granted.
     """
 
     key: AccountKey
@@ -275,6 +313,7 @@ class StartPlan(Record, frozen=True, tag=301):
     utc_offset: int
     reason: str = ""
     pays_for: Literal["", "any-date", "own-month"] = ""
+    starts_on: int = NO_DATE
 
 
 class StopPlan(Record, frozen=True, tag=302):

@@ -107,7 +107,7 @@ def repay(transaction: Transaction, paid: Paid, facts: dict[str, Any]) -> Lot:
 
     Return the rest, which the month has paid for since it began, as a lot of that month.
     """
-    account = transaction.open(paid.key)
+    account = transaction.open(transaction.tables.passes.key_of_source(paid))
     lot = paid.lot
     owed = advances.between(account, lot.valid_from, lot.valid_until)
     transaction.context.work += MONTH_WORK + len(owed) // 2
@@ -130,7 +130,7 @@ def move_advance(transaction: Transaction, moved: Paid, from_day: int) -> None:
     """Let the advance follow drawn passes that now pay for another date of their month."""
     if not moved.lot.drawn or moved.day == from_day:
         return
-    account = transaction.open(moved.key)
+    account = transaction.open(transaction.tables.passes.key_of_source(moved))
     amount = min(moved.lot.amount, advances.total(account, from_day, from_day))
     if amount:
         account = transaction.advance(account, moved.day, amount, moved.space_id)

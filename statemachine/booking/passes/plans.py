@@ -71,7 +71,13 @@ def renewed(tables: Tables, context: ApplyContext, plan: MonthlyPlan) -> Monthly
     # Where the clocks go back across midnight, tomorrow may already have begun once.
     renews_ms = max(day_start(offsets, renews_on), now_cell + 1) * CELL_MS
     return replace(
-        plan, renews_on=renews_on, renews_ms=renews_ms, paused=False, resumed=False, unannounced=plan.amount
+        plan,
+        renews_on=renews_on,
+        renews_ms=renews_ms,
+        paused=False,
+        resumed=False,
+        pending=False,
+        unannounced=plan.amount,
     )
 
 

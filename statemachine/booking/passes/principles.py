@@ -1,4 +1,4 @@
-"""The principles of charging, as `docs/integrating/bookings.md` states them. `bills.py` combines them into a booking's bill.
+"""The principles of charging, as `docs/integrating/passes.md` states them. `bills.py` combines them into a booking's bill.
 
 The principles that depend on the passes themselves are `settlement.never_pay_twice`, `settlement.paid_date_costs_no_hours` and
 `refunds.keep_usable`.

@@ -69,7 +69,7 @@ def _overdrawn(overdraft: Paid, item: Item, amount: int) -> Purchase:
 def from_own_month(transaction: Transaction, user_id: str, item: Item, amount: int) -> list[Purchase]:
     """Return purchases of up to `amount` passes from the plans' months in which the item's date lies."""
     balances = _balances(transaction, user_id, transaction.usable(user_id, item.unit), [item.day])
-    own_months = {key: [lot for lot in lots if lot.valid_from] for key, lots in balances.items()}
+    own_months = {key: [lot for lot in lots if not lot.is_pack] for key, lots in balances.items()}
     return _take(transaction, own_months, item, amount)
 
 
@@ -85,9 +85,9 @@ def _balances(
     """Return each account's lots, with its later months for these dates, in the order in which they are spent."""
     balances = {}
     for account in accounts:
-        own_months = [lot for lot in account.lots if lot.valid_from]
+        own_months = [lot for lot in account.lots if not lot.is_pack]
         own_months += months.drawable(transaction, account, user_id, days)
-        packs = [lot for lot in account.lots if not lot.valid_from] if own_months else account.lots
+        packs = [lot for lot in account.lots if lot.is_pack] if own_months else account.lots
         balances[account.key] = [*sorted(own_months, key=lambda lot: lot.order), *packs]
     return balances
 

@@ -7,7 +7,14 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine, Lot, PassAccount
+from deskraft.statemachine.booking.passes.model import (
+    AccountKey,
+    FormerGroup,
+    LedgerLine,
+    Lot,
+    PassAccount,
+    former_key,
+)
 from deskraft.statemachine.booking.passes.prices import local_day
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS
@@ -61,7 +68,21 @@ def close_accounts(tables: Tables, context: ApplyContext, user_id: str = "", gro
         if account is not None and account.advances:
             _return_advances(transaction, account)
     transaction.commit()
-    context.work += 4 * tables.passes.purge(user_id, group_id, keep_lines=True)
+    group_name = ""
+    if group_id and tables.version >= gates.FORMER_GROUP_OWES:
+        group_name = tables.accounts.groups[group_id].name
+        _keep_debts(tables, group_id, group_name)
+    context.work += 4 * tables.passes.purge(user_id, group_id, keep_lines=True, group_name=group_name)
+
+
+def _keep_debts(tables: Tables, group_id: str, name: str) -> None:
+    """Copy a group's accounts that have advances to their former keys, so that its members' bookings can still reduce them."""
+    for unit in UNITS:
+        account = tables.passes.accounts.get(AccountKey("", group_id, unit))
+        if account is not None and account.advances:
+            key = former_key(account.key, account.number)
+            group = FormerGroup(group_id, name, account.advances[-1].kept_until_ms)
+            tables.passes.put_account(replace(account, key=key, plan=None, former_group=group))
 
 
 def _return_advances(transaction: Transaction, account: PassAccount) -> None:

@@ -12,6 +12,7 @@ from deskraft.statemachine.booking.passes.charging import charge
 from deskraft.statemachine.booking.passes.model import (
     LAST_DATE,
     NEVER_MS,
+    NO_DATE,
     AccountKey,
     Adjusted,
     Adjustment,
@@ -25,7 +26,13 @@ from deskraft.statemachine.booking.passes.model import (
     StartPlan,
     StopPlan,
 )
-from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH, current_month, date_at
+from deskraft.statemachine.booking.passes.plans import (
+    LONGEST_MONTH,
+    current_lot,
+    current_month,
+    date_at,
+    year_after,
+)
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS, in_units
 from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_holders
@@ -83,6 +90,8 @@ def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     lot = command.lot
     facts = {"by_user_id": envelope.scope, "reason": command.reason, "monthly_amount": lot.amount}
     own_month = command.pays_for == "own-month"
+    if account.plan is not None and command.starts_on:
+        return context.refuse("has-plan")
     if account.plan is not None:
         own_month = own_month if command.pays_for else account.plan.own_month
         transaction.set_plan(account, replace(account.plan, amount=lot.amount, own_month=own_month))
@@ -99,6 +108,8 @@ def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         lot.expires_ms,
         own_month=own_month,
     )
+    if command.starts_on == plan.renews_on:
+        return _start_later(transaction, account, plan, **facts)
     today = date_at(((0, command.utc_offset),), context.now_ms)
     month = current_month(plan, min(today, lot.expires_on))
     refusal = _credit(transaction, replace(account, plan=plan), month.lot, "granted", **facts)
@@ -107,6 +118,22 @@ def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     line = transaction.lines[-1]
     account = transaction.begin_month(transaction.open(account.key), month)
     return _commit_line(transaction, replace(line, balance=account.balance))
+
+
+def _start_later(
+    transaction: Transaction, account: PassAccount, plan: MonthlyPlan, **facts: object
+) -> Outcome:
+    """Set up a plan whose first renewal grants its first month. Until then, bookings can only draw ahead."""
+    tables, context = transaction.tables, transaction.context
+    if not tables.passes.has_room_for(account.key):
+        return context.refuse("too-many-passes")
+    transaction.set_plan(account, replace(plan, pending=True))
+    transaction.write(
+        account.key, "plan-changed", Lot(0, valid_from=plan.renews_on), account.balance, **facts
+    )
+    outcome = _commit_line(transaction, transaction.lines[-1])
+    _serve_accounts(tables, context, [account.key])
+    return outcome
 
 
 @rule(StopPlan, bulk=True)
@@ -189,15 +216,23 @@ def _serve_accounts(tables: Tables, context: ApplyContext, keys: list[AccountKey
 
 
 def _is_valid(item: Adjustment) -> bool:
+    if item.applies_to and item.kind != "correct":
+        return False
     has_one_holder = bool(item.key.user_id) != bool(item.key.group_id)
     return has_one_holder and _is_amount_valid(item) and _are_terms_valid(item.lot) and _is_reason_valid(item)
 
 
 def _is_plan_valid(command: StartPlan, now_ms: int) -> bool:
     utc_today = EPOCH_DAY + now_ms // policies.DAY_MS
+    latest = utc_today + LONGEST_MONTH + 1
+    if command.starts_on:
+        if command.pays_for != "own-month":
+            return False
+        if command.starts_on == command.lot.expires_on + 1:
+            latest = year_after(utc_today + 1)
     return (
         _is_valid(Adjustment("grant", command.key, command.lot, command.reason))
-        and 0 < command.lot.expires_on <= utc_today + LONGEST_MONTH + 1
+        and 0 < command.lot.expires_on <= latest
         and not command.lot.valid_until
         and 1 <= command.day_of_month <= LONGEST_MONTH
         and abs(command.utc_offset) < CELLS_PER_DAY
@@ -240,19 +275,45 @@ def adjust(transaction: Transaction, actor_id: str, item: Adjustment) -> LedgerL
     lot = item.lot
     if item.kind == "set":
         lot = replace(lot, amount=lot.amount - account.amount_with(lot.terms))
+    if item.applies_to == "month":
+        month = _month_to_correct(account, lot.valid_until)
+        if month is None:
+            return "balance-too-low" if lot.amount < 0 else "no-plan"
+        lot = replace(month, amount=lot.amount)
     if not lot.amount:
         return None
+    if item.applies_to and account.amount_of(lot) < -lot.amount:
+        return "balance-too-low"
     facts = {"by_user_id": actor_id, "reason": item.reason}
     if item.kind == "set" and transaction.tables.version >= gates.IMPORTED_BALANCES_MARKED:
         facts["cause"] = "import"
     if lot.amount > 0:
         kind: LineKind = "corrected" if item.kind == "correct" else "granted"
         refusal = _credit(transaction, account, lot, kind, **facts)
-    elif item.kind == "set" or any(lot.terms):
+    elif item.kind == "set" or item.applies_to or any(lot.terms):
         refusal = _debit_one_lot(transaction, account, lot, **facts)
     else:
         refusal = _debit_earliest_lots(transaction, account, -lot.amount, **facts)
     return refusal or replace(transaction.lines[-1], amount=lot.amount)
+
+
+def _month_to_correct(account: PassAccount, last_day: int) -> Lot | None:
+    """Return the lot of the plan's month that ends on `last_day`, or of any month if that is NO_DATE.
+
+    A month that is used up has no lot, so a pack that ends with the month stands in for it.
+    """
+    for lot in account.lots:
+        if not lot.is_pack and last_day in (NO_DATE, lot.valid_until):
+            return lot
+    plan = account.plan
+    if plan is None or plan.pending:
+        return None
+    month = current_lot(plan)
+    if last_day not in (NO_DATE, month.expires_on):
+        return None
+    if plan.own_month and not account.amount_of(month):
+        return replace(month, expires_on=NO_DATE, valid_until=month.expires_on)
+    return month
 
 
 def _credit(
@@ -303,8 +364,12 @@ def _check_holder(tables: Tables, key: AccountKey) -> Code | None:
 
 @timer_handler(LOT_DUE)
 def expire_and_renew(tables: Tables, context: ApplyContext, subject_id: str) -> None:
-    """Expire an account's lots and renew its plan when its timer fires."""
-    _catch_up(tables, context, tables.passes.account_of_timer(subject_id).key)
+    """Expire an account's lots and renew its plan when its timer fires. Delete a former group's account once it owes nothing."""
+    account = tables.passes.account_of_timer(subject_id)
+    if account.former_group is not None and not account.advances:
+        tables.passes.drop_account(account.key)
+    else:
+        _catch_up(tables, context, account.key)
 
 
 def _catch_up(tables: Tables, context: ApplyContext, key: AccountKey) -> None:

@@ -106,7 +106,7 @@ def _own_month_pays_first(transaction: Transaction, payment: Payment, cover: _Co
     passes = []
     used = []
     for paid, item in cover.used:
-        is_live_pack = not paid.lot.valid_from and paid.lot.expires_ms > transaction.context.now_ms
+        is_live_pack = paid.lot.is_pack and paid.lot.expires_ms > transaction.context.now_ms
         purchases = []
         if (
             is_live_pack

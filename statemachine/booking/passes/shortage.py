@@ -35,6 +35,8 @@ def _of_plan(
     last_day = months.last_drawable_day(transaction, plan)
     if day > last_day:
         return Shortage("beyond-validity", last_day)
+    if plan.pending and day < plan.renews_on:
+        return Shortage("not-started", plan.renews_on)
     return Shortage("month-used", max(plan.renews_on, plans.renewal_after(day, plan.day_of_month)) - 1)
 
 

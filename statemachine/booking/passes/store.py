@@ -20,6 +20,7 @@ from deskraft.statemachine.booking.passes.model import (
     Paid,
     PassAccount,
     Payment,
+    former_key,
 )
 from deskraft.statemachine.booking.passes.units import UNITS, Unit, is_per_date
 from deskraft.statemachine.keys import days_of
@@ -69,10 +70,25 @@ class PassStore:
             due_ms = min(due_ms, account.plan.due_ms)
         if account.advances:
             due_ms = min(due_ms, account.advances[0].kept_until_ms)
+        elif account.former_group is not None:
+            due_ms = account.former_group.kept_until_ms
         if due_ms == NEVER_MS:
             self._timers.cancel(_timer_of(account.key))
         else:
             self._timers.set(_timer_of(account.key), due_ms)
+
+    def drop_account(self, key: AccountKey) -> None:
+        """Delete an account and its timer, if the account exists."""
+        if self.accounts.pop(key, None) is not None:
+            self._timers.cancel(_timer_of(key))
+
+    def key_of_source(self, paid: Paid) -> AccountKey:
+        """Return the present key of the account that passes were taken from. Only drawn passes follow a deleted group's account."""
+        if paid.lot.drawn and paid.key.group_id:
+            key = former_key(paid.key, paid.account_number)
+            if key in self.accounts:
+                return key
+        return paid.key
 
     def has_room_for(self, key: AccountKey) -> bool:
         """Return whether this account exists or can be opened."""
@@ -230,14 +246,13 @@ class PassStore:
             if line.reverses:
                 _unlist(self.refunds_of, holder, line.number)
 
-    def purge(self, user_id: str, group_id: str, *, keep_lines: bool) -> int:
+    def purge(self, user_id: str, group_id: str, *, keep_lines: bool, group_name: str = "") -> int:
         """Delete a holder's accounts, anonymise or delete their ledger lines, and remove a user's id from their groups' lines.
 
         Return the number of lines processed.
         """
         for unit in UNITS:
-            if self.accounts.pop(key := AccountKey(user_id, group_id, unit), None) is not None:
-                self._timers.cancel(_timer_of(key))
+            self.drop_account(AccountKey(user_id, group_id, unit))
         numbers = tuple(self.lines_of.get((user_id, group_id), ()))
         for number in numbers:
             before = line = self.ledger[number]
@@ -248,7 +263,7 @@ class PassStore:
                     self._drop_line(number)
                     continue
                 key = AccountKey(ERASED, group_id, line.key.unit)
-                line = replace(line, key=key, reason=line.reason if group_id else "")
+                line = replace(line, key=key, reason=line.reason if group_id else "", group_name=group_name)
             self.ledger[number], remaining = line, _holders_of(line)
             self._unlist_line(before, [holder for holder in _holders_of(before) if holder not in remaining])
         return len(numbers)

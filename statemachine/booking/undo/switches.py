@@ -6,8 +6,10 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.booking.passes.model import Lot, Paid, Switch
 from deskraft.statemachine.booking.passes.refunds import can_pay_instead, switch_lot
+from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.undo import retaking
 from deskraft.statemachine.booking.undo.model import UndoRecord
@@ -34,7 +36,17 @@ def switch_back(tables: Tables, context: ApplyContext, record: UndoRecord, switc
         _reverse(transaction, _shortcuts(rest))
     else:
         tables.undo.put(replace(later, switches=(*rest, *later.switches)[-MAX_SWITCHES:]))
+    if tables.version >= gates.SWITCH_BACK_REFUNDS_SURPLUS:
+        _refund_surplus(transaction, record.booking_id)
     transaction.commit()
+
+
+def _refund_surplus(transaction: Transaction, restored_id: str) -> None:
+    """Settle the other bookings with a pending change, because the passes that they got back may pay for both of their times."""
+    for booking_id in list(transaction.payments):
+        payment = transaction.payments[booking_id]
+        if payment.approved_dues and booking_id != restored_id:
+            settle(transaction, payment, reuse=False)
 
 
 def _can_still_trade(tables: Tables, restored_id: str) -> bool:

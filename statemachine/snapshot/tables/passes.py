@@ -20,7 +20,9 @@ def _load_pass_account(tables: Tables, account: PassAccount) -> None:
     key, amounts = account.key, [lot.amount for lot in account.lots]
     require(key not in tables.passes.accounts, "duplicate pass account")
     require(
-        key.user_id in tables.accounts.users or key.group_id in tables.accounts.groups,
+        key.user_id in tables.accounts.users
+        or key.group_id in tables.accounts.groups
+        or account.former_group is not None,
         "pass account for an unknown holder",
     )
     require(

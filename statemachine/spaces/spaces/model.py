@@ -187,9 +187,12 @@ class Affected(Record, frozen=True, tag="affected"):
 
 
 class Shortage(Record, frozen=True):
-    """The reason for `no-pass`. `day` is the last day of the passes or of the plan's month, and `unit` the unit that the user holds."""
+    """The reason for `no-pass`. `unit` is the unit that the user holds.
 
-    reason: Literal["lapsed", "beyond-validity", "wrong-unit", "month-used"]
+    `day` is the last day of the passes or of the plan's month, or the first day of a plan that has not started.
+    """
+
+    reason: Literal["lapsed", "beyond-validity", "wrong-unit", "month-used", "not-started"]
     day: int = 0
     unit: str = ""
 

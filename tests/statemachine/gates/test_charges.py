@@ -8,11 +8,12 @@ from itertools import permutations
 import pytest
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import SetBlocked
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
-from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot, StartPlan
 from deskraft.statemachine.booking.undo.model import RestoreBooking
@@ -29,6 +30,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
+from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
 from scripts.tools.small_limits import limited
 from tests.statemachine.support.spaces import Premises, affected, premises_at
@@ -276,3 +278,55 @@ def test_resumed_plan_begins_in_the_current_calendar_month_from_rules_version_9(
     world.batch()
     *_, line = world.state.passes.ledger.values()
     assert (line.kind, line.day) == ("granted", first_day if version > 8 else 0)
+
+
+@pytest.mark.parametrize(("version", "owed", "name"), [(9, 1, ""), (10, 0, "Team")])
+def test_deleted_group_keeps_its_name_and_its_advances_from_rules_version_10(
+    version: int, owed: int, name: str
+) -> None:
+    world = premises_at(version)
+    assert world.revise(policy=Policy(passes_required=True)).ok
+    team = AccountKey("", "team", "day")
+    for command in (
+        PutGroup("team", "Team", new=True),
+        ChangeGroup("team", ("ann",), ()),
+        StartPlan(team, Lot(1, TODAY, world.now_ms + DAY_MS), 20, 0, pays_for="own-month"),
+        AdjustPasses((Adjustment("correct", team, Lot(-1), "They have left"),)),
+        BookFor("ann", "", "", on_day(world, "later", 2)),
+        RemoveGroup("team"),
+        CancelBooking("later"),
+    ):
+        assert world.admin(command).ok
+    lines = world.state.passes.ledger.values()
+    assert sum(line.amount for line in lines if line.kind == "advanced") == owed
+    assert {line.group_name for line in lines} == {name}
+
+
+@pytest.mark.parametrize(("version", "left_cell"), [(9, 0), (10, FREE_CELL + HOUR)])
+def test_freed_seat_records_the_end_of_the_visit_from_rules_version_10(version: int, left_cell: int) -> None:
+    world = premises_at(version)
+    assert world.do(world.booking("b1", slots=3), scope="ann", session="s-ann").ok
+    world.now_ms = (FREE_CELL + 2) * CELL_MS
+    assert world.admin(FreeSeat("b1")).ok
+    assert world.state.bookings.steps_by_booking["b1"][-1].left_cell == left_cell
+
+
+def test_start_date_and_named_correction_need_rules_version_10() -> None:
+    plan = StartPlan(ANN, Lot(3, TODAY, DAY_MS), 20, 0, "", "own-month")
+    correction = AdjustPasses((Adjustment("correct", ANN, Lot(-1), "A mistake", applies_to="pack"),))
+    commands = plan, replace(plan, starts_on=TODAY + 1), correction
+    assert [needed(command, 9) for command in commands] == [9, 10, 10]
+
+
+@pytest.mark.parametrize(("version", "balance"), [(9, 0), (10, 60)])
+def test_undo_refunds_what_a_pending_move_no_longer_needs_from_rules_version_10(
+    version: int, balance: int
+) -> None:
+    world = paid_from_two_lots(version)
+    hours = ANN._replace(unit="desk_hour")
+    assert world.admin(AdjustPasses((Adjustment("grant", hours, Lot(60)),))).ok
+    assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True, approval_minutes=60)).ok
+    assert world.do(CancelBooking("first"), scope="ann", session="s-ann").ok
+    move(world, "second", 9)
+    assert world.do(RestoreBooking(on_day(world, "first", 1)), scope="ann", session="s-ann").ok
+    assert world.state.passes.accounts[hours].balance == balance

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.groups.model import RemoveGroup
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.accounts.users.rules import put_groups
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -116,6 +117,32 @@ def _grant_to_group(office: Office) -> Command:
 def _start_plan(office: Office) -> Command:
     _put_waiting_members_in_team(office)
     return StartPlan(TEAM, Lot(1, date_of(0).toordinal(), 2 * office.now_ms), 1, 0)
+
+
+@command(StartPlan, "later, for a large group whose members wait")
+def _start_plan_later(office: Office) -> Command:
+    _put_waiting_members_in_team(office)
+    starts_on = date_of(1).toordinal()
+    lot = Lot(1, starts_on - 1, 2 * office.now_ms)
+    return StartPlan(TEAM, lot, date_of(1).day, 0, pays_for="own-month", starts_on=starts_on)
+
+
+@command(AdjustPasses, "corrects the last of many packs")
+def _correct_pack(office: Office) -> Command:
+    _give(office, TEAM, 2 * office.now_ms)
+    lot = replace(office.state.passes.accounts[TEAM].lots[-1], amount=-1)
+    return AdjustPasses((Adjustment("correct", TEAM, lot, "A mistake", applies_to="pack"),))
+
+
+@command(RemoveGroup, "with a full ledger and plans that are booked a year ahead")
+def _remove_indebted_group(office: Office) -> Command:
+    state = office.state
+    for rules in list(state.spaces.rules.values()):
+        zones = tuple(replace(zone, groups=()) for zone in rules.zones)
+        state.spaces.put_rules(replace(rules, zones=zones, group_policies=()))
+    for unit in UNITS:
+        _give_drawn_plan(office, TEAM._replace(unit=unit), 1, 2 * office.now_ms)
+    return RemoveGroup(TEAM.group_id)
 
 
 @command(StopPlan, "as it renews for a large group whose members wait")

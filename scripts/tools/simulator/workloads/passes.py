@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, DayGrid, SeatBooked
 from deskraft.statemachine.booking.checkin.model import BookingReleased
@@ -31,6 +31,7 @@ from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, ReviseSpace, SpaceRevised
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from scripts.tools.model.passes import violations
 from scripts.tools.simulator.workloads import rooms, transfers
 from scripts.tools.simulator.workloads.user_actions import (
@@ -63,7 +64,8 @@ def pass_keeper(
 
     With `version_4`, some passes are valid only for the earliest bookable dates, and some bookings are imported as paid.
     With `desk_hours`, the annex switches between days and hours, and the team has monthly plans.
-    With `own_month`, most of those plans pay for their own months.
+    With `own_month`, most of those plans pay for their own months. From rules version 10, some of them start later, some
+    corrections name a pack or a month, and the team is sometimes deleted.
     """
     for_rooms = rooms.is_ready(state) and rng.random() < 0.5
     space_id, size = (rooms.ROOMS, GRANT_MINUTES) if for_rooms else (ANNEX, 1)
@@ -89,9 +91,10 @@ def pass_keeper(
         return "members", ChangeGroup(TEAM, *change)
     key = rng.choice((AccountKey(user_id, "", unit), AccountKey("", TEAM, unit)))
     if roll < 0.35:
-        return "correct-passes", AdjustPasses(
-            (Adjustment("correct", key, Lot(size * rng.choice((-2, -1, 1))), name),)
-        )
+        correction = Adjustment("correct", key, Lot(size * rng.choice((-2, -1, 1))), name)
+        if own_month and state.version >= SINCE["Adjustment.applies_to"]:
+            correction = replace(correction, applies_to=rng.choice(("", "pack", "month")))
+        return "correct-passes", AdjustPasses((correction,))
     lot = Lot(size, rng.randint(1, 10**6), state.now_ms + rng.randint(1, 5_000)) if roll < 0.8 else Lot(size)
     if version_4 and rng.random() < 0.1:
         grid = DayGrid(state.spaces.by_id[ANNEX].revision, 12, windows_under(rules_of(state, ANNEX)))
@@ -110,6 +113,9 @@ def _change_plan(
     state: State, key: AccountKey, amount: int, rng: random.Random, *, own_month: bool
 ) -> Chosen:
     """Stop a plan, or start a plan whose first month ends within seconds. It renews once, because its second month outlasts the run."""
+    has_version_10 = own_month and state.version >= SINCE["StartPlan.starts_on"]
+    if has_version_10 and rng.random() < 0.15:
+        return "remove-group", RemoveGroup(TEAM)
     if rng.random() < 0.4:
         return "stop-plan", StopPlan(key)
     today = state.now_ms // CELL_MS // CELLS_PER_DAY + EPOCH_ORDINAL
@@ -117,7 +123,10 @@ def _change_plan(
     if own_month and rng.random() < 0.8:
         # The second month ends before, among or after the booked dates.
         renews_on = date.fromordinal(LATER // CELLS_PER_DAY + EPOCH_ORDINAL + rng.choice((-1, 1, 5)))
-        return "start-plan", StartPlan(key, first_month, renews_on.day, 0, pays_for="own-month")
+        starts_on = today if has_version_10 and rng.random() < 0.5 else 0
+        return "start-plan", StartPlan(
+            key, first_month, renews_on.day, 0, pays_for="own-month", starts_on=starts_on
+        )
     return "start-plan", StartPlan(key, first_month, date.fromordinal(today).day, 0)
 
 
@@ -145,6 +154,7 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
     # By user id: the log index at which the user became an administrator, who needs no passes.
     pays_until = dict.fromkeys(regulars, state.index + 1)
     imported_as_paid: set[str] = set()
+    removed_groups: set[str] = set()  # A group that is created again has new accounts.
     for act in acts:
         command, outcome = act.operation.command, act.operation.outcome
         if isinstance(command, SetRole) and command.role == "admin" and (outcome is None or outcome.ok):
@@ -161,9 +171,15 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
             has_started = isinstance(result, Adjusted) and result.line.kind == "granted"
             acknowledged[command.key] += command.lot.amount * has_started
             possible[command.key] += 2 * command.lot.amount * (outcome is None or has_started)
+            possible[command.key] += command.lot.amount * bool(
+                command.starts_on and result and not has_started
+            )
+        elif isinstance(command, RemoveGroup) and (outcome is None or outcome.ok):
+            removed_groups.add(command.group_id)
     for key, account in state.passes.accounts.items():
         granted = account.granted - sum(advance.amount for advance in account.advances)
-        if not acknowledged[key] <= granted <= possible[key]:
+        least = 0 if key.group_id in removed_groups else acknowledged[key]
+        if not account.former_group and not least <= granted <= possible[key]:
             yield f"{key} was granted {acknowledged[key]} passes, and has got {granted}"
     is_required: dict[str, bool] = {}
     spent_on = {line.booking_id for line in state.passes.ledger.values() if line.kind == "spent"}
