@@ -264,6 +264,20 @@ async def all_batches(
             await asyncio.sleep(0)
 
 
+def confirmed_time(state: State, batch: Batch, span: Span) -> Iterator[tuple[int, bool, int]]:
+    """Yield the person, whether the seat is a room, and the minutes within the span, for each confirmed booking that has some.
+
+    Month's end and the monthly email both count their hours by this.
+    """
+    if batch.status != "confirmed":
+        return
+    is_room = [state.spaces.is_room(batch.space_id, seat_id) for seat_id in batch.seat_ids]
+    for person, seat, start, cells in zip(batch.people, batch.seats, batch.starts, batch.cells, strict=True):
+        minutes = (min(start + cells, span.end_cell) - max(start, span.start_cell)) * CELL_MINUTES
+        if minutes > 0:
+            yield person, is_room[seat], minutes
+
+
 def _with_person(booking: Booking) -> tuple[Booking, str]:
     return booking, booking.id if booking.user_id == GUEST else booking.user_id
 

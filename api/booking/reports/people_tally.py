@@ -11,11 +11,11 @@ from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.transport.pacing import paced
 from deskraft.node.archive.columns import HOUR_MS, NO_PERSON, Batch, person_key
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_statistics import Span, all_batches
+from deskraft.node.booking_statistics import Span, all_batches, confirmed_time
 from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import MAX_LEDGER_LINES
-from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
 
 
@@ -90,14 +90,8 @@ class PeopleTally:
         return False
 
     def _count_time(self, batch: Batch, span: Span) -> None:
-        is_room = [self._state.spaces.is_room(batch.space_id, seat_id) for seat_id in batch.seat_ids]
-        for person, seat, start, cells in zip(
-            batch.people, batch.seats, batch.starts, batch.cells, strict=True
-        ):
-            minutes = (min(start + cells, span.end_cell) - max(start, span.start_cell)) * CELL_MINUTES
-            if minutes <= 0:
-                continue
-            if is_room[seat]:
+        for person, is_room, minutes in confirmed_time(self._state, batch, span):
+            if is_room:
                 self.by_person[person].room_minutes += minutes
             else:
                 self.by_person[person].desk_minutes += minutes

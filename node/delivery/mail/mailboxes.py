@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from deskraft.node.delivery.visits import as_early_end, as_visit
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingCancelled, SeatBooked
 from deskraft.statemachine.booking.checkin.model import BookingReleased
@@ -87,7 +88,7 @@ class MailGroups:
             count = feed.count_after((index, -1)) - feed.count_after((index + 1, -1))
             for _, position, event in feed.after((index, -1), count):
                 group = groups.setdefault(_group_key(state, event), {})
-                group[index, position] = event
+                group[index, position] = as_early_end(state, event)
             self._entries[key] = groups
         return self._entries[key]
 
@@ -201,7 +202,9 @@ def attended_dates(state: State, due: InvitationDue, *, only_sent: bool = False)
     user_ids = {due.user_id, *state.notifications.by_address.get(address, ())} - {""}
 
     def attends(date: Booking, attendee: Attendee) -> bool:
-        is_mailed_guest = attendee.mailed and attendee.email.lower() == address
+        # The rules clear `mailed` when they cancel a date, even if it was a visit.
+        was_mailed = attendee.mailed or state.bookings.by_id[date.id].status not in LIVE
+        is_mailed_guest = was_mailed and attendee.email.lower() == address
         if attendee.user_id not in user_ids and not is_mailed_guest:
             return False
         pending = state.invitations.pending.get(pending_key(date, attendee)) if only_sent else None
@@ -213,7 +216,8 @@ def attended_dates(state: State, due: InvitationDue, *, only_sent: bool = False)
         return owns or any(attends(date, attendee) for attendee in attendees_of(state, date))
 
     ids = (due.booking.id,) if series is None else series.booking_ids
-    live = (date for date in map(state.bookings.by_id.get, ids) if date and date.status in LIVE)
+    dates = (as_visit(state, date) for date in map(state.bookings.by_id.get, ids) if date)
+    live = (date for date in dates if date.status in LIVE)
     return sorted(filter(has, live), key=lambda date: date.start_cell)
 
 

@@ -7,14 +7,16 @@ notifies each subscriber once (`statemachine.delivery.notifications.rules.announ
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
 from babel.dates import format_date
+from babel.units import format_unit
 
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_statistics import Figures, Span, figures_of
-from deskraft.node.delivery.localization import Language, length
+from deskraft.node.booking_statistics import Figures, Span, all_batches, confirmed_time, figures_of
+from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail.content import Fact, MailContent
 from deskraft.node.delivery.mail.wording import WORDS
 from deskraft.statemachine.booking.policies import is_staff
@@ -56,15 +58,16 @@ async def report_of(
     room_spans = [span._replace(rooms=True) for span in spans if state.spaces.rooms.get(span.space.id)]
     _, desks = await figures_of(state, archive, spans, "space")
     rooms = (await figures_of(state, archive, room_spans, "space"))[1] if room_spans else {}
+    minutes = await _booked_minutes(state, archive, spans)
     subject, opening, line, of_rooms = _WORDS[language]
     first = datetime(month // 12, month % 12 + 1, 1, tzinfo=UTC)
     name = format_date(first, "LLLL y", language)
     facts = tuple(
-        Fact(label, _describe(line, figures, language))
+        Fact(label, _describe(line, figures, minutes[space.id, is_room], language))
         for space in spaces
-        for label, figures in (
-            (space.name, desks.get(space.id, Figures())),
-            (f"{space.name}, {of_rooms}", rooms.get(space.id)),
+        for label, figures, is_room in (
+            (space.name, desks.get(space.id, Figures()), False),
+            (f"{space.name}, {of_rooms}", rooms.get(space.id), True),
         )
         if figures is not None
     )
@@ -73,11 +76,23 @@ async def report_of(
     return MailContent(language, subject.format(month=name[:1].upper() + name[1:]), opening, facts, page=page)
 
 
-def _describe(line: str, figures: Figures, language: Language) -> str:
+async def _booked_minutes(
+    state: State, archive: ArchiveReader | None, spans: list[Span]
+) -> Counter[tuple[str, bool]]:
+    """Return the minutes that month's end shows, by space id and by whether they are of rooms. Fixed desks have none."""
+    minutes: Counter[tuple[str, bool]] = Counter()
+    span_of = {span.space.id: span for span in spans}
+    async for batch in all_batches(state, archive, spans):
+        for _, is_room, booked in confirmed_time(state, batch, span_of[batch.space_id]):
+            minutes[batch.space_id, is_room] += booked
+    return minutes
+
+
+def _describe(line: str, figures: Figures, minutes: int, language: Language) -> str:
     return line.format(
         bookings=figures.bookings,
         people=f"{figures.people}+" if figures.people_incomplete else figures.people,
-        time=length(language, figures.minutes),
+        time=format_unit(round(minutes / 60, 2), "duration-hour", locale=language),
         no_shows=figures.no_shows,
         cancelled=figures.cancelled,
     )

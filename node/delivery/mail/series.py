@@ -18,6 +18,7 @@ from deskraft.node.delivery.mail.changes import additions, in_words
 from deskraft.node.delivery.mail.content import MailContent, about, is_restored, with_series
 from deskraft.node.delivery.mail.itip import CalendarPart, SeriesPart
 from deskraft.node.delivery.mail.mailboxes import CalendarEvent, Created, mailed_series, owners_series
+from deskraft.node.delivery.visits import as_visit
 from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.moves.model import BookingMoved
@@ -114,5 +115,6 @@ def owner_calendar(
 
 
 def _live_dates(state: State, series: Series) -> list[Booking]:
-    live = (date for date in dates_of(state, series) if date.status in LIVE)
+    dates = (as_visit(state, date) for date in dates_of(state, series))
+    live = (date for date in dates if date.status in LIVE)
     return sorted(live, key=lambda date: date.start_cell)

@@ -18,6 +18,7 @@ from deskraft.node.delivery.mail.meetings import MeetingEvent, meeting_email
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.push_encryption import PushKeys, encrypted, to_bytes
 from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookPoster
+from deskraft.node.delivery.visits import as_early_end
 from deskraft.statemachine.accounts.choices.model import Device
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.delivery.notifications.model import BookingReminded
@@ -100,7 +101,8 @@ class PushTransport:
         return Rejected(why) if response.status in REFUSED else Retry(why, response.retry_after_ms)
 
     def _message(self, delivery: Delivery, device: Device) -> bytes | None:
-        event, state = delivery.event, delivery.state
+        state = delivery.state
+        event = as_early_end(state, delivery.event)
         reader = reader_of(state, device.language, user_to_push(event))
         if isinstance(event, MeetingEvent):
             email = meeting_email(event, state, reader, delivery.now_ms)

@@ -1,4 +1,4 @@
-"""The front desk's No-show and Free the desk now: what they charge, when they are possible, and their undo."""
+"""The front desk's No-show and Has left: what they charge, when they are possible, and their undo."""
 
 import pytest
 

@@ -6,6 +6,7 @@ import openpyxl
 import pytest
 
 from deskraft.api.booking.reports import people_tally
+from deskraft.node.delivery.mail.monthly_report import report_of
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.passes import store
 from deskraft.statemachine.versions import VERSION
@@ -173,3 +174,16 @@ async def test_report_is_for_administrators_and_refuses_bad_parameters(office):
     for last in (0, 400):
         await expect_problem(await node.get(path(office, 1, last), office.admin), 422, "invalid-parameter")
     await expect_problem(await node.get(path(office) + "&space_id=moon", office.admin), 422, "unknown-space")
+
+
+async def test_monthly_email_has_the_hours_of_months_end(office):
+    await office.grant(3)
+    for day in 1, 2, 3:
+        await office.book(day, slots=9)
+    desk = {"seat_id": "A2", "user_id": office.bob_id, "from": office.day(1)}
+    await office.post("/api/v1/spaces/hq/assignments", desk, status=201)
+    assert (await office.get(path(office, 0, 8), office.admin))["total"]["desk_hours"] == 27
+    replica = office.node.replica
+    (admin_id,) = replica.state.accounts.administrators
+    email = await report_of(replica.state, replica.archive, admin_id, "en", 12 * 2026 + 10)
+    assert ", 27 hours;" in email.facts[0].value

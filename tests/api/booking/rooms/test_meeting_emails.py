@@ -355,3 +355,24 @@ async def test_no_show_email_blames_a_missed_check_in_only_if_the_timer_released
         await team.node.post(f"{path}/no-show", {}, await team.node.admin())
     await team.mails()
     assert opening in team.last["alice"].body("plain")
+
+
+@pytest.mark.parametrize("repeats", [{}, {"rrule": "FREQ=WEEKLY;COUNT=3"}])
+@pytest.mark.parametrize(("slots", "end"), [(3, "10:00"), (1, "09:25")])
+async def test_calendars_keep_a_meeting_that_everybody_has_left(team, repeats, slots, end):
+    booking = await team.book("bob", "vera", slots=slots, **repeats)
+    if repeats:
+        booking, *_ = await team.dates(booking)
+    await team.step("alice", "bob", "vera")
+    team.node.replica.set_clock("2026-12-01T10:24:00+01:00")
+    await team.wait(0)
+    team.tokens["admin"] = await team.node.admin()
+    assert (await team.send("post", f"{booking}/free", by="admin"))["status"] == "cancelled"
+    assert await team.mails() == {"alice": 1, "bob": 1, "vera": 1}
+    subjects = [team.last[name].message["Subject"].partition(":")[0] for name in ("alice", "bob", "vera")]
+    assert subjects == ["Ended early", "Updated", "Updated"]
+    for calendar in (*team.calendars.values(), *team.outlooks.values()):
+        first, *later = calendar.appointments
+        assert (f"{first.start:%H:%M}", f"{first.end:%H:%M}", len(later)) == ("09:00", end, 2 * len(repeats))
+    file = await (await team.node.get(f"{booking}/calendar", team.tokens["alice"])).text()
+    assert "STATUS:CONFIRMED" in file and f"DTEND:20261201T{end.replace(':', '')}00Z" in file

@@ -1,0 +1,57 @@
+"""Presents the booking of a person who has left as a visit that ended early.
+
+When staff free her seat, the booking's status and its event say "cancelled". The visit took place, so emails, push messages and
+calendars show it as they show an early end.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking.approval.held_places import place_of
+from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.rooms.model import Changes, InvitationDue
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.state import State
+
+
+def as_visit(state: State, booking: Booking) -> Booking:
+    """Return the booking as confirmed and shortened if its person has left, and otherwise the booking itself."""
+    steps = state.bookings.history_of(booking) if booking.status == "cancelled" else ()
+    for step in steps:
+        if step.left_cell and step.revision == booking.revision:
+            return replace(booking, status="confirmed", end_cell=step.left_cell, cancelled_at_ms=0)
+    return booking
+
+
+def as_early_end(state: State, event: Event) -> Event:
+    """Return the event of an early end if this event cancels a visit, and otherwise the event itself."""
+    if isinstance(event, InvitationDue):
+        return _as_update(state, event)
+    if not isinstance(event, BookingCancelled):
+        return event
+    visit = as_visit(state, event.booking)
+    if visit is event.booking:
+        return event
+    before = replace(visit, end_cell=event.booking.end_cell)
+    return BookingMoved(visit, before, event.by_user_id, event.at_ms, cause="ended")
+
+
+def _as_update(state: State, due: InvitationDue) -> InvitationDue:
+    """Turn an attendee's notice into an update, if it cancels only a meeting that took place."""
+    booking = state.bookings.by_id.get(due.booking.id)
+    if booking is None or due.notice != "cancelled" or due.booking.status != "cancelled":
+        return due
+    if due.dates.bit_count() > 1:
+        return due
+    visit = as_visit(state, booking)
+    if visit is booking:
+        return due
+    return replace(
+        due,
+        booking=replace(visit, revision=due.booking.revision),
+        notice="updated",
+        changes=Changes(was=place_of(booking), now=place_of(visit)),
+        cancelled_ids=(),
+    )
