@@ -16,6 +16,7 @@ from deskraft.client._blocking import Blocking, call
 from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import Imported
 from deskraft.wire.passes import (
+    AppliesTo,
     BalancesView,
     CostView,
     LedgerLineView,
@@ -87,14 +88,16 @@ class Passes:
         repeat: Literal["monthly"] | None = None,
         pays_for: PaysFor | None = None,
         renews_on: date | str = "",
+        starts_on: date | str = "",
         key: str | None = None,
     ) -> LedgerLineView:
         """Grant passes to a person or a group. Repeating the call with the same `key` grants them only once. Raises Refused:
-        "pass-expired".
+        "pass-expired", "has-plan".
 
         `valid_until` is the last booking date that the passes can pay for, and `expires_on` is the last date on which they can be spent.
         `repeat` starts a monthly plan, or changes the amount of the existing plan from its next renewal. With
         `pays_for="own-month"`, each month pays for its own dates. `renews_on` is the first renewal, at most a month ahead.
+        `starts_on` instead starts an own-month plan on that date, and grants nothing before it.
         """
         body = _given(
             amount=amount,
@@ -107,6 +110,7 @@ class Passes:
             repeat=repeat,
             pays_for=pays_for,
             renews_on=str(renews_on),
+            starts_on=str(starts_on),
         )
         return await self._client.send("POST", _ALL, body, LedgerLineView, key=key)
 
@@ -134,9 +138,13 @@ class Passes:
         group_id: str = "",
         expires_on: date | str = "",
         valid_until: date | str = "",
+        applies_to: AppliesTo | None = None,
         key: str | None = None,
     ) -> LedgerLineView:
-        """Correct a balance by a positive or negative amount. Raises Refused: "balance-too-low"."""
+        """Correct a balance by a positive or negative amount. Raises Refused: "balance-too-low", "no-plan".
+
+        `applies_to` changes only the "pack" with the given dates, or only the plan's current "month".
+        """
         body = _given(
             amount=amount,
             unit=unit,
@@ -145,6 +153,7 @@ class Passes:
             expires_on=str(expires_on),
             valid_until=str(valid_until),
             reason=reason,
+            applies_to=applies_to,
         )
         return await self._client.send("POST", _ALL + "/corrections", body, LedgerLineView, key=key)
 

@@ -11,6 +11,7 @@ _REASONS = {
     "lapsed": "unused passes expired after {date}",
     "beyond-validity": "the passes pay only for dates until {date}",
     "month-used": "too little is left of the plan's month that ends on {date}",
+    "not-started": "the plan starts on {date}",
     "wrong-unit": "{unit}s do not pay for this seat",
 }
 UNIT_NAMES = {"day": "desk day", "room_hour": "room hour", "desk_hour": "desk hour"}

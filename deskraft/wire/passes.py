@@ -17,6 +17,7 @@ KnownCause = Annotated[
 ]
 Amount = int | float
 PaysFor = Literal["own-month", "any-date"]
+AppliesTo = Literal["pack", "month"]
 ValidFrom = Annotated[str | None, Meta(description="For a month of an own-month plan, its first date.")]
 
 
@@ -40,6 +41,10 @@ class MonthlyPlanView(Struct, frozen=True):
     renews_on: str
     paused: Annotated[bool, Meta(description="The holder is blocked, so the plan does not renew.")]
     pays_for: Annotated[str, known(*get_args(PaysFor))] = "any-date"
+    starts_on: Annotated[
+        str | None,
+        Meta(description="The first date of a plan that has granted nothing yet. It equals `renews_on`."),
+    ] = None
 
 
 class MonthlyLimitView(Struct, frozen=True):
@@ -145,7 +150,12 @@ class LedgerLineView(Struct, frozen=True):
     warnings: Annotated[
         tuple[PolicyWarningView, ...], Meta(description="Only in the response to a grant or correction.")
     ] = ()
-    valid_from: ValidFrom = None
+    valid_from: Annotated[
+        str | None,
+        Meta(
+            description="The first date of an own-month plan's month. In a `plan-changed` line, the date on which a new plan starts."
+        ),
+    ] = None
 
 
 class PassesView(Struct, frozen=True):
@@ -227,3 +237,4 @@ class RefundView(Struct, frozen=True, omit_defaults=True):
         Meta(description="What cancelling, or else ending, does not refund because its passes have expired."),
     ] = 0
     charges: Annotated[ChargesView | None, Meta(description="Only for staff.")] = None
+    not_covered: Annotated[bool, Meta(description="As `paid.not_covered` of the booking.")] = False

@@ -29,6 +29,26 @@ class SaleView(Struct, frozen=True):
     reason: str | None
 
 
+class FlatRateView(Struct, frozen=True):
+    """A space that requires passes, in which a member books without them today. Earlier policies are not stored."""
+
+    space_id: str
+    group: Annotated[
+        GroupNameView | None,
+        Meta(description="The group whose policy exempts the member; null for her own policy."),
+    ]
+
+
+class FixedDeskView(Struct, frozen=True):
+    """A fixed desk, with its first and last date within the report's dates."""
+
+    space_id: str
+    seat_id: str
+    label: str
+    date: str
+    until: str
+
+
 class SoldView(Struct, frozen=True, kw_only=True):
     """The sums of the sales, by kind and unit."""
 
@@ -68,6 +88,8 @@ class PersonUsageView(UsageView, frozen=True):
     user: PersonView | None
     group: GroupNameView | None = None
     sales: list[SaleView] = []
+    flat_rates: list[FlatRateView] = []
+    fixed_desks: list[FixedDeskView] = []
 
 
 class PeopleReportView(Struct, frozen=True):

@@ -91,9 +91,8 @@ async def test_staff_books_extends_and_ends_booking_for_member(
     await page.locator("dialog button.main").click()
     await expect(booking_row(page, "Jennifer Lee")).to_contain_text("10:00–13:00")
     await check_layout(page)
-    await act_on_booking(page, "Jennifer Lee", "leave")
-    await page.locator("dialog footer button").last.click()
-    await expect(booking_row(page, "Jennifer Lee")).to_contain_text("10:00–11:00")
+    await act_on_booking(page, "Jennifer Lee", "left")
+    await expect(booking_row(page, "Jennifer Lee")).to_have_attribute("data-state", "cancelled")
 
 
 @pytest.mark.parametrize("keep", [True, False])

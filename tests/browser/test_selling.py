@@ -10,7 +10,7 @@ from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY, booked, called, own_screen, set_clock
-from tests.browser.pages import assert_accessible
+from tests.browser.pages import assert_accessible, row_action
 from tests.browser.support.dialogs import submit_dialog
 from tests.browser.support.front_desk import act_on_booking, booked_seats, booking_row, open_desk
 from tests.browser.support.navigation import open_admin_view
@@ -263,3 +263,21 @@ async def test_saving_a_persons_limits_without_hourly_desks_warns(node, page):
         await dialog.get_by_role("button", name="Save").click()
     assert (await saved.value).status == 204
     await expect(page.get_by_text("Desks cost days, not hours, for: alice")).to_be_visible()
+
+
+async def test_dialog_of_a_visitor_offers_has_left_and_keeps_cancel_in_its_menu(node, open_page):
+    await booked(node, await node.user(), "A1", MONDAY, 10, 4)
+    node.replica.set_clock(f"{MONDAY}T10:04:00+03:00")
+    page = await open_desk(node, open_page, language="en")
+    booking = page.locator(".desk-seats").get_by_role("button", name="alice")
+    await booking.click()
+    await page.get_by_role("button", name="Check in").click()
+    await expect(page.locator("dialog")).to_have_count(0)
+    await expect(booking).to_contain_text("✓")
+    await booking.click()
+    await expect(page.locator("dialog footer > button")).to_have_text(["Extend", "Move", "Note", "Has left"])
+    await assert_accessible(page)
+    await row_action(page.locator("dialog footer"), "cancel")
+    await page.locator("dialog[open] button.danger").click()
+    await expect(page.locator("dialog")).to_have_count(0)
+    await expect(booking).to_have_count(0)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from datetime import date, datetime, timedelta
 
+from msgspec.structs import replace
+
 from deskraft.api.core.local_time import first_instant, zone_of
 from deskraft.statemachine.booking.passes.model import Adjustment, Lot, StartPlan
-from deskraft.statemachine.booking.passes.plans import renewal_after
+from deskraft.statemachine.booking.passes.plans import renewal_after, year_after
 from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.limits import MAX_PASS_AMOUNT
 from deskraft.statemachine.record import CELL_SECONDS
@@ -45,7 +47,7 @@ def plan_of(state: State, grant: Adjustment, now_ms: int, renews_on: date | None
 
     Raises ValueError with the reason if `renews_on`, the first renewal, is not within a month.
     """
-    clocks = [datetime.fromtimestamp(now_ms // 1000, zone_of(name)) for name in _zones(state)]
+    clocks = _clocks(state, now_ms)
     now = min(clocks, key=_offset_cells)
     latest = month_after(max(clock.date() for clock in clocks))
     if renews_on is not None and not now.date() < renews_on <= latest:
@@ -53,6 +55,24 @@ def plan_of(state: State, grant: Adjustment, now_ms: int, renews_on: date | None
     last_day = (renews_on or month_after(now.date())) - timedelta(days=1)
     lot = lot_of(state, grant.lot.amount, last_day)
     return StartPlan(grant.key, lot, (renews_on or now).day, _offset_cells(now), grant.reason)
+
+
+def plan_starting(state: State, grant: Adjustment, now_ms: int, starts_on: date) -> StartPlan:
+    """Build the command for an own-month plan that starts on a date. Raises ValueError with the reason unless that is within a year."""
+    clocks = _clocks(state, now_ms)
+    today = min(clock.date() for clock in clocks)
+    latest = date.fromordinal(year_after(max(clock.date() for clock in clocks).toordinal()))
+    if not today <= starts_on <= latest:
+        raise ValueError(f"must be from today to {latest}")
+    command = plan_of(state, grant, now_ms)
+    if starts_on > today:
+        lot = lot_of(state, grant.lot.amount, starts_on - timedelta(days=1))
+        command = replace(command, lot=lot, day_of_month=starts_on.day)
+    return replace(command, pays_for="own-month", starts_on=starts_on.toordinal())
+
+
+def _clocks(state: State, now_ms: int) -> list[datetime]:
+    return [datetime.fromtimestamp(now_ms // 1000, zone_of(name)) for name in _zones(state)]
 
 
 def month_after(day: date) -> date:

@@ -42,7 +42,7 @@ def _balance_rows(state: State, accounts: Iterable[PassAccount], now_ms: int) ->
             (lot.amount, lot.expires_on, lot.valid_until) for lot in view.lots if not lot.valid_from
         ]
         if not lots and (view.plan or view.lots):
-            lots = [("",) * len(_LOT_COLUMNS)]
+            lots = [(0, "", "")]
         for position, lot in enumerate(lots):
             plan = ("",) * len(_PLAN_COLUMNS) if position else _plan_cells(view)
             yield *holder, *lot, *plan

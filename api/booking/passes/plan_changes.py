@@ -19,8 +19,8 @@ from deskraft.statemachine.booking.passes.model import (
     AccountKey,
     LedgerLine,
     PassAccount,
+    PassCommand,
     StartPlan,
-    StopPlan,
 )
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS, in_units
@@ -70,10 +70,8 @@ def check_renewal_kept(state: State, key: AccountKey, renews_on: date, now_ms: i
         raise ApiError("invalid-body", errors=[("/renews_on", message)])
 
 
-def plan_warnings(
-    state: State, command: StartPlan | StopPlan, line: LedgerLine
-) -> Iterator[PolicyWarningView]:
-    """Yield the warnings about a change of a plan that has written this ledger line."""
+def plan_warnings(state: State, command: PassCommand, line: LedgerLine) -> Iterator[PolicyWarningView]:
+    """Yield the warnings about plans after a command that has written this ledger line."""
     unit = line.key.unit
     if isinstance(command, StartPlan) and line.kind == "granted":
         today = plans.date_at(((0, command.utc_offset),), line.at_ms)
@@ -87,6 +85,6 @@ def plan_warnings(
     if amount:
         text = (
             f"Booked {UNITS[unit].label}s that no plan covers: {in_units(unit, amount)}. "
-            "The bookings stay, and month's end shows them as not covered."
+            "The bookings stay, and will be invoiced as not covered. A pack pays for them only if they are cancelled and booked again."
         )
         yield PolicyWarningView("not-covered", text, "", unit=unit)

@@ -11,7 +11,7 @@ from deskraft.api.auth.rights import acts_as_staff, acts_for
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
-from deskraft.api.core.views.booking_terms import shown_passes
+from deskraft.api.core.views.booking_terms import is_not_covered, shown_passes
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import cutoff, lost_time
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
@@ -87,7 +87,14 @@ def _refund_view(state: State, reading: ApplyContext, actor_id: str, booking: Bo
             bills.after_end(state, reading, booking, cancelled, actor_id, revoked=False)
         )
     total = sum(paid.lot.amount for paid in passes)
-    return RefundView(unit if passes else None, in_units(unit, total), if_cancelled, if_ended, expired)
+    return RefundView(
+        unit if passes else None,
+        in_units(unit, total),
+        if_cancelled,
+        if_ended,
+        expired,
+        not_covered=is_not_covered(state, passes),
+    )
 
 
 def _charges_view(state: State, reading: ApplyContext, actor_id: str, booking: Booking) -> ChargesView:

@@ -1,4 +1,4 @@
-"""The report by person (JSON, CSV or a workbook). `people_tally` and `sales_tally` count; this module puts names to the counts."""
+"""The report by person (JSON, CSV or a workbook). The three tallies count; this module puts names to the counts."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from msgspec.structs import asdict
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.booking_report import PERIOD, chosen_spaces
+from deskraft.api.booking.reports.fees_tally import FeesTally
 from deskraft.api.booking.reports.people_table import LANGUAGE, people_table
 from deskraft.api.booking.reports.people_tally import PeopleTally, Usage
 from deskraft.api.booking.reports.sales_tally import Sale, SalesTally
@@ -24,6 +25,7 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import person_view, search_key
 from deskraft.node.archive.columns import person_key
+from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.accounts.users.model import ERASED, User
 from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.booking.passes.model import AccountKey
@@ -60,7 +62,9 @@ ROUTES = Routes()
 )
 async def people_report(context: RequestContext, _: None) -> web.Response:
     """Hours and charges count on the local date that was booked, whenever the booking was made. A no-show has no hours, but
-    keeps its charge. Fixed desks are not counted.
+    keeps its charge. Fixed desks have no hours.
+
+    A member with a fixed desk on these dates has a row, and so has a member who has a flat rate today and is not blocked.
 
     Sales count for their holder, on the `local_date` of the ledger's file. A group's row has only sales. A report on one of
     several spaces has none.
@@ -71,14 +75,17 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     first, last = context.query["from"], context.query["to"]
     spaces = chosen_spaces(context, state)
-    tally = PeopleTally(state, [span_of(space, first, last) for space in spaces])
+    spans = [span_of(space, first, last) for space in spaces]
+    tally = PeopleTally(state, spans)
+    fees = FeesTally(state, spans)
     sales = SalesTally(state)
     has_sales = len(spaces) == len(state.spaces.by_id)
     with context.services.concurrency.report():
         await tally.count(context.services.replica.archive, first, last)
         if has_sales:
             await sales.count(first, last)
-        total, rows = await _total_and_rows(state, tally, sales)
+        await fees.count()
+        total, rows = await _total_and_rows(state, tally, sales, fees)
     view = PeopleReportView(
         context.query.get("space_id"),
         first.isoformat(),
@@ -95,7 +102,7 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
 
 
 async def _total_and_rows(
-    state: State, tally: PeopleTally, sales: SalesTally
+    state: State, tally: PeopleTally, sales: SalesTally, fees: FeesTally
 ) -> tuple[UsageView, list[PersonUsageView]]:
     people = await _named_people(state, tally)
     total = Usage()
@@ -104,11 +111,14 @@ async def _total_and_rows(
         if not usage.is_empty():
             merged[people.get(key, _ANONYMOUS)].add(usage)
     items: dict[_Person, list[Sale]] = defaultdict(list)
-    async for account_key, account_sales in paced(sales.by_account.items()):
-        holder = _holder(state, account_key)
+    async for (account_key, group_name), account_sales in paced(sales.by_buyer.items()):
+        holder = _holder(state, account_key, group_name)
         items[holder] += account_sales
         for sale in account_sales:
             merged[holder].sold[sale.kind, sale.unit] += sale.amount
+    async for user_id in paced([*fees.flat_rates, *fees.fixed_desks]):
+        if user_id in fees.fixed_desks or not has_left(state, user_id):
+            merged.setdefault(_user(state, user_id), Usage())
     rows = []
     async for person, usage in paced(merged.items()):
         total.add(usage)
@@ -118,7 +128,15 @@ async def _total_and_rows(
             person.user.login if person.user else person.name,
         )
         sale_views = [_sale_view(sale) for sale in sorted(items[person], key=lambda sale: sale.day)]
-        rows.append((order, PersonUsageView(**asdict(_view(usage)), **person._asdict(), sales=sale_views)))
+        user_id = ERASED if person == _ANONYMOUS else person.user.id if person.user else ""
+        row = PersonUsageView(
+            **asdict(_view(usage)),
+            **person._asdict(),
+            sales=sale_views,
+            flat_rates=fees.flat_rates.get(user_id, []),
+            fixed_desks=fees.fixed_desks.get(user_id, []),
+        )
+        rows.append((order, row))
     return _view(total), [row for _, row in sorted(rows, key=itemgetter(0))]
 
 
@@ -139,13 +157,17 @@ def _member(user: User) -> _Person:
     return _Person("member", user.display_name or user.login, person_view(user))
 
 
-def _holder(state: State, key: AccountKey) -> _Person:
-    """Return the holder of an account. A deleted group is named by its id, as in the ledger's file."""
+def _holder(state: State, key: AccountKey, deleted_name: str) -> _Person:
+    """Return the holder of an account. A group that was deleted before rules version 10 has no `deleted_name`, and is named by its id."""
     if key.group_id:
         group = None if key.user_id == ERASED else state.accounts.groups.get(key.group_id)
-        name = group.name if group else key.group_id
+        name = group.name if group else deleted_name or key.group_id
         return _Person("group", name, group=GroupNameView(key.group_id, name))
-    user = state.accounts.users.get(key.user_id)
+    return _user(state, key.user_id)
+
+
+def _user(state: State, user_id: str) -> _Person:
+    user = state.accounts.users.get(user_id)
     return _ANONYMOUS if user is None or is_erased(user) else _member(user)
 
 

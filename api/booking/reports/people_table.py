@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from functools import cache
 from importlib.resources import files
 
@@ -41,6 +42,8 @@ _HEADINGS = {
         name: (f"admin.month.sale.{kind}", f"passes.unit.{unit}")
         for name, (kind, unit) in SOLD_FIELDS.items()
     },
+    "flat_rates": ("admin.month.flatRateToday",),
+    "fixed_desks": ("admin.month.fixedDesk",),
 }
 
 Texts = dict[str, str]
@@ -67,18 +70,28 @@ async def people_table(context: RequestContext, view: PeopleReportView) -> web.R
 
 
 def _cells(row: PersonUsageView, remark: str, texts: Texts, *, has_sales: bool) -> list[object]:
-    sales = "; ".join(_sale_text(sale, texts) for sale in row.sales)
     words = {
         "login": row.user and row.user.login,
         "kind": texts.get(f"admin.month.kind.{row.kind}", row.kind),
         "remark": remark,
         "group": row.group and row.group.id,
-        "sales": sales if len(sales) <= _CELL_CHARS else f"{sales[:_CELL_CHARS]}…",
+        "sales": _cell(_sale_text(sale, texts) for sale in row.sales),
+        "flat_rates": _cell(
+            f"{rate.space_id} ({rate.group.name})" if rate.group else rate.space_id for rate in row.flat_rates
+        ),
+        "fixed_desks": _cell(
+            f"{desk.date} – {desk.until} {desk.space_id}, {desk.label}" for desk in row.fixed_desks
+        ),
     }
     if not has_sales:  # A zero would say that nothing was sold.
         words |= dict.fromkeys(SOLD_FIELDS)
         words["sales"] = texts.get("admin.month.noSales", "only the report on all spaces has sales")
     return [words[name] if name in words else getattr(row, name) for name in _HEADINGS]
+
+
+def _cell(items: Iterable[str]) -> str:
+    text = "; ".join(items)
+    return text if len(text) <= _CELL_CHARS else f"{text[:_CELL_CHARS]}…"
 
 
 def _sale_text(sale: SaleView, texts: Texts) -> str:

@@ -26,12 +26,16 @@ class Sale(NamedTuple):
     reason: str = ""
 
 
+# An account's key and, if its holder is a deleted group, that group's name. Several deleted groups can have had one id.
+Buyer = tuple[AccountKey, str]
+
+
 class SalesTally:
     """The sales of each pass account."""
 
     def __init__(self, state: State) -> None:
         self._state = state
-        self.by_account: dict[AccountKey, list[Sale]] = defaultdict(list)
+        self.by_buyer: dict[Buyer, list[Sale]] = defaultdict(list)
         self.is_incomplete = False  # Whether a sale that has lost its date may belong to the period.
 
     async def count(self, first: date, last: date) -> None:
@@ -45,7 +49,7 @@ class SalesTally:
         # Both are copied before the first await, because a renewal changes them together.
         lines: list[LedgerLine] = list(dict.values(passes.ledger))
         accounts = passes.accounts.copy()
-        advanced: dict[AccountKey, Counter[int]] = defaultdict(Counter)
+        advanced: dict[Buyer, Counter[int]] = defaultdict(Counter)
         async for line in paced(lines):
             if line.kind not in ("granted", "corrected", "advanced"):
                 continue
@@ -55,13 +59,13 @@ class SalesTally:
             if day not in days:
                 continue
             if line.kind == "advanced":
-                advanced[line.key][day] += line.amount
+                advanced[line.key, line.group_name][day] += line.amount
             else:
-                self.by_account[line.key].append(_sale_of(line, day))
-        async for key, amounts in paced(advanced.items()):
+                self.by_buyer[line.key, line.group_name].append(_sale_of(line, day))
+        async for (key, group_name), amounts in paced(advanced.items()):
             covered = promised(self._state, accounts[key]) if key in accounts else {}
             for day, amount in (amounts - Counter(covered)).items():
-                self.by_account[key].append(Sale(day, "not_covered", key.unit, amount))
+                self.by_buyer[key, group_name].append(Sale(day, "not_covered", key.unit, amount))
 
 
 def _sale_of(line: LedgerLine, day: int) -> Sale:

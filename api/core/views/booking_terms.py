@@ -95,12 +95,16 @@ def _paid(state: State, booking: Booking) -> PaidView | None:
     amount = sum(paid.lot.amount for paid in passes)
     expires_ms = min(paid.lot.expires_ms for paid in passes)
     expires_at = None if expires_ms == NEVER_MS else instant_of_ms(expires_ms)
-    not_covered = any(paid.lot.drawn and _is_not_covered(state, paid) for paid in passes)
-    return PaidView(unit, in_units(unit, amount), expires_at, not_covered)
+    return PaidView(unit, in_units(unit, amount), expires_at, is_not_covered(state, passes))
+
+
+def is_not_covered(state: State, passes: list[Paid]) -> bool:
+    """Return whether some of these passes were drawn for a date that no plan pays for in full."""
+    return any(paid.lot.drawn and _is_not_covered(state, paid) for paid in passes)
 
 
 def _is_not_covered(state: State, drawn: Paid) -> bool:
-    account = state.passes.accounts.get(drawn.key)
+    account = state.passes.accounts.get(state.passes.key_of_source(drawn))
     if account is None or account.number != drawn.account_number:
-        return False  # The holder is deleted, so only the ledger shows what the plan has paid.
+        return False  # The account is deleted, so only the ledger shows what the plan has paid.
     return not advances.is_covered(state, account, drawn.day)

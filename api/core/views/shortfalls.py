@@ -13,6 +13,7 @@ _DATED_REASONS = {
     "lapsed": "Unused passes expired after {}.",
     "beyond-validity": "The passes pay only for dates until {}.",
     "month-used": "Too little is left of the plan's month that ends on {}.",
+    "not-started": "The monthly plan starts on {}.",
 }
 
 
@@ -31,7 +32,9 @@ def shortfall_text(limit: Limit) -> str:
     text = f"The booking needs {needed} {label}, and the balance for its date is {in_units(unit, limit.left or 0)}."
     if limit.shortage is not None:
         text += f" {_reason_text(limit.shortage)}"
-    if limit.renews_on and (limit.shortage is None or limit.shortage.reason != "month-used"):
+    if limit.renews_on and (
+        limit.shortage is None or limit.shortage.reason not in ("month-used", "not-started")
+    ):
         text += f" The monthly plan renews on {optional_date(limit.renews_on)}."
     return text + " Ask staff for more passes."
 

@@ -30,11 +30,11 @@ export function shortageText({ shortage, renews_on: renewsOn }) {
   const key = `passes.shortage.${shortage?.reason}`;
   if (!knows(key)) return renewalText(renewsOn);
   const { date, unit } = shortage;
-  return ` ${translate(key, { date: date && lastDayText(date), unit: unit && translate(`passes.unit.${unit}`) })}`;
+  return ` ${translate(key, { date: date && dayText(date), unit: unit && translate(`passes.unit.${unit}`) })}`;
 }
 
-/** Format the last day of passes. The year is named unless it is the current one. */
-function lastDayText(date) {
+/** Format the first or last day of passes. The year is named unless it is the current one. */
+export function dayText(date) {
   const isThisYear = date.startsWith(String(new Date(clusterNow()).getFullYear()));
   return isThisYear ? renewalDay(date) : `${renewalDay(date)} ${date.slice(0, 4)}`;
 }

@@ -52,6 +52,14 @@ def play(feature):
         office.reach_the_renewal(0, False)
         office.sell_plan(3, 9)
         office.cancel(0)
+        office.take_back_pack()
+        office.book(40, 1)
+        office.stop_plan()
+        office.reach_the_renewal(0, False)
+        office.sell_plan(1, 0, wait=5)
+        office.book(2, 1)
+        office.book(20, 2)
+        office.reach_the_renewal(0, False)
     finally:
         office.teardown()
     return office.reached

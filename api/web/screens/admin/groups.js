@@ -4,6 +4,7 @@ import { load } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
 import { MAX_ADDRESS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
+import { amountText } from "../../lib/pass_amounts.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { rowActions } from "../../lib/row_actions.js";
@@ -11,7 +12,7 @@ import { searchKey } from "../../lib/search.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { button, empty } from "../../lib/ui.js";
-import { changeMembers, confirmForm, exactInput, field, folded, form, frame, href, t } from "./common.js";
+import { changeMembers, exactInput, field, folded, form, frame, href, t } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
 const pathOf = (id) => adminPath("groups", id);
@@ -71,6 +72,24 @@ function list(container) {
   });
 }
 
+/** Delete a group, after saying what its members have booked on months of its plan that will never be sold. */
+async function remove(id, name) {
+  const { items } = await api.get("/api/v1/admin/passes", { group_id: id });
+  const debts = items.flatMap(({ unit, drawn_ahead: drawn, not_covered: notCovered }) =>
+    drawn || notCovered ? amountText(drawn + notCovered, unit) : [],
+  );
+  const gone = await form({
+    title: t("removeGroup"),
+    danger: true,
+    content: [
+      debts.length > 0 && el("p", { class: "warn", text: t("groupOwes", { amount: debts.join(", ") }) }),
+      el("p", { text: t("removeGroupHint", { name }) }),
+    ],
+    work: () => api.delete(pathOf(id)),
+  });
+  if (gone) go("admin/groups");
+}
+
 function group(container, id) {
   const body = frame(container, "groups", [], id);
   const draw = () =>
@@ -116,16 +135,7 @@ function group(container, id) {
             content: nameField(name),
             work: (shape) => api.patch(pathOf(id), { name: new FormData(shape).get("name") }),
           }),
-          button(
-            t("removeGroup"),
-            async () => {
-              const gone = await confirmForm(t("removeGroup"), t("removeGroupHint", { name }), () =>
-                api.delete(pathOf(id)),
-              );
-              if (gone) go("admin/groups");
-            },
-            "danger",
-          ),
+          button(t("removeGroup"), () => remove(id, name), "danger"),
         ),
         members.length ? dataTable(t("people"), [t("name"), ""], rows) : empty(t("nobodyIn"), addPerson()),
       );

@@ -8,6 +8,7 @@ import { LiveData } from "../../lib/live.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { note } from "../../lib/route.js";
+import { spaceName } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { daysAfter, inWords, today, zoneHere } from "../../lib/time.js";
 import { button, empty } from "../../lib/ui.js";
@@ -50,12 +51,40 @@ const chargedText = (usage) =>
     .map(([name, unit]) => signedText(usage[name], unit))
     .join(", ");
 
-function saleItem({ kind, unit, amount, date, until, reason }) {
-  const dates = [date, until].filter(Boolean).map((day) => inWords(day, { day: "numeric", month: "short" }));
-  const details = [dates.join(" – "), reason].filter(Boolean).join(" · ");
-  const text = `${t(`month.sale.${kind}`)}: ${signedText(amount, unit)} `;
-  return el("li", { data: { sale: kind } }, text, details && el("small", { text: details }));
+const datesText = (...dates) =>
+  dates
+    .filter(Boolean)
+    .map((day) => inWords(day, { day: "numeric", month: "short" }))
+    .join(" – ");
+
+function item(kind, text, ...remarks) {
+  const details = remarks.filter(Boolean).join(" · ");
+  return el("li", { data: { sale: kind } }, `${text} `, details && el("small", { text: details }));
 }
+
+const saleItem = ({ kind, unit, amount, date = "", until = "", reason = "" }) =>
+  item(kind, `${t(`month.sale.${kind}`)}: ${signedText(amount, unit)}`, datesText(date, until), reason);
+
+/** Return what a row may be invoiced for. A node on an older release reports no flat rates and no fixed desks. */
+const itemsOf = ({ sales = [], flat_rates: rates = [], fixed_desks: desks = [] }) => [
+  ...sales.map(saleItem),
+  ...rates.map((rate) =>
+    item(
+      "flat_rate",
+      t("month.flatRateToday"),
+      spaceName(rate.space_id),
+      rate.group && translate("passes.ofGroup", rate.group),
+    ),
+  ),
+  ...desks.map((desk) =>
+    item(
+      "fixed_desk",
+      `${t("month.fixedDesk")}: ${desk.label}`,
+      spaceName(desk.space_id),
+      datesText(desk.date, desk.until),
+    ),
+  ),
+];
 
 /** Return one sum for each kind and unit that the rows have sold. */
 function totalSales(rows, total) {
@@ -65,8 +94,7 @@ function totalSales(rows, total) {
     .map((name) => ({ kind: sales.get(name).kind, unit: sales.get(name).unit, amount: total[name] }));
 }
 
-const soldCell = (sales) =>
-  el("td", {}, sales.length > 0 && el("ul", { class: "plain" }, sales.map(saleItem)));
+const soldCell = (items) => el("td", {}, items.length > 0 && el("ul", { class: "plain" }, items));
 
 const hasSold = (rows) => rows.some((row) => row.sales?.length);
 
@@ -80,15 +108,15 @@ function table({ rows, total }) {
       chargedText(usage),
       numberText(usage.no_shows),
     ].map((text, column) => el("td", { text, data: { label: headings[column] } }));
-  const showsSales = hasSold(rows);
-  const line = (kind, name, usage, sales) =>
-    tableRow([name, ...cells(usage), ...(showsSales ? [soldCell(sales)] : [])], { data: { row: kind } });
+  const showsSales = rows.some((row) => itemsOf(row).length);
+  const line = (kind, name, usage, items) =>
+    tableRow([name, ...cells(usage), ...(showsSales ? [soldCell(items)] : [])], { data: { row: kind } });
   return dataTable(
     t("month"),
     [t("month.person"), ...headings, ...(showsSales ? [t("month.sold")] : [])],
     [
-      ...rows.map((row) => line(row.kind, personCell(row), row, row.sales)),
-      line("total", t("month.total"), total, showsSales && totalSales(rows, total)),
+      ...rows.map((row) => line(row.kind, personCell(row), row, itemsOf(row))),
+      line("total", t("month.total"), total, showsSales && totalSales(rows, total).map(saleItem)),
     ],
   );
 }

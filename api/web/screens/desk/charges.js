@@ -7,12 +7,17 @@ import { isLive } from "../../lib/spaces.js";
 
 /**
  * Fetch the sentence that states the charge of each action. A booking that has paid nothing, or is over, has none.
+ * `notCovered` says that the booking will be invoiced.
  * @param {{id: string, status: string, user?: object, assignment_id?: string}} item
- * @returns {Promise<{cancel?: string, absent?: string, left?: string}>}
+ * @returns {Promise<{cancel?: string, absent?: string, left?: string, notCovered?: string}>}
  */
 export async function chargeTexts(item) {
   if (!item.user || item.assignment_id || !isLive(item)) return {};
-  const { charges, unit } = await api.get(bookingPath(item.id, "refund")).catch((problem) => {
+  const {
+    charges,
+    unit,
+    not_covered: notCovered,
+  } = await api.get(bookingPath(item.id, "refund")).catch((problem) => {
     if (problem.code === "booking-not-found") return {};
     throw problem;
   });
@@ -24,5 +29,10 @@ export async function chargeTexts(item) {
       ? translate("desk.charge", { amount: amountText(amount, unit) })
       : translate("desk.noCharge");
   };
-  return { cancel: text(charges.cancel), absent: text(charges.no_show), left: text(charges.free) };
+  return {
+    cancel: text(charges.cancel),
+    absent: text(charges.no_show),
+    left: text(charges.free),
+    notCovered: notCovered ? translate("desk.notCovered") : undefined,
+  };
 }

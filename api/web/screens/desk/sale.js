@@ -66,7 +66,8 @@ export class Sale {
     const body = { ...fields.read(), user_id: person.id };
     if (body.amount < shortfall)
       throw new ValidationError(translate("desk.sale.tooFew", { amount: amountText(shortfall, unit) }));
-    if (body.valid_until < dateOf(place.starts_at))
+    const date = dateOf(place.starts_at);
+    if (body.valid_until < date || body.starts_on > date)
       throw new ValidationError(translate("desk.sale.tooShort"));
     const text = JSON.stringify(body);
     if (this.attempt?.text !== text) {

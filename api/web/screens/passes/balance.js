@@ -15,6 +15,7 @@ import { planText } from "./parts.js";
 
 /** Return whether all of a balance expires when its plan renews. */
 const isOnlyPlan = ({ lots, plan }) =>
+  !plan?.starts_on &&
   lots.every((lot) => plan && (lot.expires_on ?? lot.valid_until) === daysAfter(plan.renews_on, -1));
 
 /** Return whether a balance's current amount says nothing about `date`, which lies in a later month or beyond a pack. */

@@ -1,12 +1,12 @@
 // The form fields that describe a grant of passes: a pack or a monthly plan.
 
-import { clusterNow } from "../../lib/clock.js";
 import { ValidationError } from "../../lib/components.js";
 import { choice, el } from "../../lib/dom.js";
 import { PASS_UNITS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { dateInput } from "../../lib/pickers.js";
+import { today, zoneHere } from "../../lib/time.js";
 import { check, field, folded, textInput } from "../admin/forms.js";
 
 export const amountInput = () =>
@@ -19,15 +19,15 @@ export function amountOf(input, unit) {
   return amount;
 }
 
-/** Return the chosen first renewal, or undefined. Throws a ValidationError unless it lies within a month. */
-function renewalOf({ value }) {
-  if (!value) return undefined;
-  const now = new Date(clusterNow());
-  const inMonths = (months, day) => Date.UTC(now.getFullYear(), now.getMonth() + months, day);
-  const latest = Math.min(inMonths(1, now.getDate()), inMonths(2, 0));
-  const chosen = Date.parse(value);
-  if (chosen <= inMonths(0, now.getDate()) || chosen > latest)
-    throw new ValidationError(translate("passes.firstRenewalWrong"));
+/**
+ * Return the chosen start of a plan. Throws a ValidationError unless it lies within a year. For today, it returns
+ * undefined, because a cluster that holds rules version 9 refuses `starts_on`.
+ */
+function startOf({ value }) {
+  const date = today(zoneHere());
+  if (!value || value === date) return undefined;
+  const inAYear = `${Number(date.slice(0, 4)) + 1}${date.slice(4)}`;
+  if (value < date || value > inAYear) throw new ValidationError(translate("passes.startsOnWrong"));
   return value;
 }
 
@@ -44,21 +44,21 @@ export function grantFields(preset) {
   const monthlyHint = el("p", { class: "note", text: translate("passes.monthlyHint"), hidden: true });
   const validUntil = dateInput({ name: "valid_until" });
   const validity = field(translate("passes.expires"), validUntil, translate("passes.expiresHint"));
-  const renewsOn = dateInput({ name: "renews_on" });
-  const renewal = field(translate("passes.firstRenewal"), renewsOn, translate("passes.firstRenewalHint"));
-  renewal.hidden = true;
+  const startsOn = dateInput({ name: "starts_on" });
+  const start = field(translate("passes.startsOn"), startsOn, translate("passes.startsOnHint"));
+  start.hidden = true;
   const reason = textInput("reason", { required: false });
   monthly.addEventListener("change", () => {
     validity.hidden = monthly.checked;
     monthlyHint.hidden = !monthly.checked;
-    renewal.hidden = !monthly.checked;
+    start.hidden = !monthly.checked;
   });
   const plan = check(translate("passes.monthly"), monthly);
   const details = [
     monthlyHint,
-    renewal,
+    start,
     validity,
-    field(translate("passes.note"), reason, translate("passes.reasonHint")),
+    field(translate("passes.note"), reason, translate("passes.noteHint")),
   ];
   const pair = (...fields) => el("div", { class: "passes-fields" }, fields);
   return {
@@ -78,7 +78,7 @@ export function grantFields(preset) {
       amount: amountOf(amount, unit.value),
       reason: reason.value,
       ...(monthly.checked
-        ? { repeat: "monthly", pays_for: "own-month", renews_on: renewalOf(renewsOn) }
+        ? { repeat: "monthly", pays_for: "own-month", starts_on: startOf(startsOn) }
         : { valid_until: validUntil.value || undefined }),
     }),
   };

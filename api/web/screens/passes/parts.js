@@ -2,7 +2,7 @@
 
 import { el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
-import { amountText, renewalDay } from "../../lib/pass_amounts.js";
+import { amountText, dayText, renewalDay } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf, spaceName } from "../../lib/spaces.js";
@@ -14,6 +14,9 @@ const MAX_NAMED = 5; // Holders that one warning names.
 
 const amountCell = (text) => el("td", { class: "passes-amount", text });
 
+/** Return the field that names a balance's holder in a request. */
+export const holderOf = ({ user, group }) => (group ? { group_id: group.id } : { user_id: user.id });
+
 export const holderText = ({ user, group }) =>
   group ? translate("passes.ofGroup", { name: group.name }) : user ? nameOf(user) : "";
 
@@ -21,7 +24,7 @@ export const holderText = ({ user, group }) =>
  * Format the expiry terms of passes. `valid_until` is the last date they can pay for; `expires_on` is the last day on
  * which a booking can be made with them.
  */
-const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
+export const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
   [
     validUntil && translate("passes.validUntil", { date: dayName(validUntil) }),
     expiresOn && translate("passes.bookBy", { date: dayName(expiresOn) }),
@@ -30,8 +33,10 @@ const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
     .join(", ");
 
 export function planText(plan, unit) {
-  const values = { amount: amountText(plan.amount, unit), date: renewalDay(plan.renews_on) };
-  return translate(plan.paused ? "passes.planPaused" : "passes.planRenews", values);
+  const amount = amountText(plan.amount, unit);
+  if (plan.paused) return translate("passes.planPaused", { amount });
+  if (plan.starts_on) return translate("passes.planStarts", { amount, date: dayText(plan.starts_on) });
+  return translate("passes.planRenews", { amount, date: renewalDay(plan.renews_on) });
 }
 
 /** Format the terms of each part of a balance, and its monthly plan. */
@@ -75,6 +80,10 @@ function lineTitle(line) {
   if (line.kind === "advanced") {
     const title = translate(line.amount > 0 ? "passes.kind.advanced" : "passes.advanceSettled");
     return line.date ? `${title}: ${dayName(line.date)}` : title;
+  }
+  if (line.kind === "plan-changed" && line.valid_from) {
+    const title = translate("passes.kind.plan-scheduled", { date: dayText(line.valid_from) });
+    return line.reason ? `${title}: ${line.reason}` : title;
   }
   const isMove = line.cause === "moved";
   const [kind, cause] = [`passes.${isMove ? "moved" : "kind"}.${line.kind}`, `passes.cause.${line.cause}`];
@@ -178,8 +187,8 @@ export function showWarnings(response) {
   if (names) toast(translate("passes.exempt", { names }));
   const byDay = byDayText(response.warnings ?? []);
   if (byDay) toast(byDay);
-  if (response.warnings?.some((warning) => warning.code === "short-first-period"))
-    toast(translate("passes.shortPeriod", { date: renewalDay(response.valid_until) }));
+  if (response.warnings?.some((warning) => warning.code === "not-covered") && response.kind === "granted")
+    toast(translate("passes.stillNotCovered"));
   const unusable = (response.warnings ?? []).filter((warning) => warning.code === "unusable-passes");
   for (const [unit, warnings] of Map.groupBy(unusable, (warning) => warning.unit)) {
     const more = warnings.length > MAX_NAMED ? "…" : "";

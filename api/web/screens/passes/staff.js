@@ -1,25 +1,27 @@
 // The staff screen for passes: all balances, the ledger, grants, corrections and exports.
 
-import { linkButton, pageHead, ValidationError } from "../../lib/components.js";
+import { linkButton, pageHead } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
-import { amountText, deskUnit, renewalDay } from "../../lib/pass_amounts.js";
+import { amountText, dayText, deskUnit, renewalDay } from "../../lib/pass_amounts.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { keepingFocus, rowActions } from "../../lib/row_actions.js";
 import { isAdmin } from "../../lib/session.js";
 import { currentSpace, spaces } from "../../lib/spaces.js";
 import { button, empty, toast } from "../../lib/ui.js";
-import { field, form, textInput } from "../admin/forms.js";
+import { field, form } from "../admin/forms.js";
 import { personPicker } from "../desk/person_picker.js";
+import { correct } from "./correction.js";
 import { requiresPasses } from "./cost.js";
-import { amountInput, amountOf, grantFields } from "./grant_fields.js";
+import { grantFields } from "./grant_fields.js";
 import {
   balanceRow,
   balanceTable,
   exemptNote,
+  holderOf,
   holderText,
   ledgerSection,
   pagedSection,
@@ -28,8 +30,6 @@ import {
 import { confirmNewAmount, laterBookings } from "./plan_change.js";
 
 const ALL = "/api/v1/admin/passes";
-
-const holderOf = ({ user, group }) => (group ? { group_id: group.id } : { user_id: user.id });
 
 /**
  * Return the groups offered as recipients of passes: all groups for an administrator, and for staff those that appear
@@ -61,38 +61,35 @@ export async function grant(balances, member = /** @type {any} */ (null)) {
         : { user_id: member?.id ?? (await picker.read()).id };
       const terms = fields.read();
       const { unit, amount } = terms;
-      if (terms.renews_on) await checkRenewalKept(whose, terms);
-      if (terms.repeat && !(await confirmNewAmount({ ...whose, unit, amount }))) return null;
+      const mayReplacePlan = terms.repeat && !terms.starts_on;
+      if (mayReplacePlan && !(await confirmNewAmount({ ...whose, unit, amount }))) return null;
       return await api.post(ALL, { ...whose, ...terms });
     },
   });
   report(line);
 }
 
-/** Throw a ValidationError if the holder has a plan that renews on another date, which a second plan cannot move. */
-async function checkRenewalKept(whose, { unit, renews_on: renewsOn }) {
-  const { items } = await api.get(ALL, whose);
-  const plan = items.find((balance) => balance.unit === unit && balance.group?.id === whose.group_id)?.plan;
-  if (plan && plan.renews_on !== renewsOn)
-    throw new ValidationError(translate("passes.renewalKept", { date: renewalDay(plan.renews_on) }));
-}
-
 /** Say what a change has done. `line` is its ledger entry, or nothing if the dialog was dismissed. */
 function report(line) {
   if (!line) return;
-  const isNewAmount = line.kind === "plan-changed";
-  const amount = amountText(isNewAmount ? line.monthly_amount : line.balance, line.unit);
-  toast(translate(isNewAmount ? "passes.planChanged" : "passes.done", { name: holderText(line), amount }));
+  const name = holderText(line);
+  const amount = amountText(line.kind === "plan-changed" ? line.monthly_amount : line.balance, line.unit);
+  if (line.kind !== "plan-changed") toast(translate("passes.done", { name, amount }));
+  else if (!line.valid_from) toast(translate("passes.planChanged", { name, amount }));
+  else toast(translate("passes.planScheduled", { name, amount, date: dayText(line.valid_from) }));
   showWarnings(line);
 }
 
 async function stopPlan(balance) {
   const plan = { ...holderOf(balance), unit: balance.unit };
+  const hint = balance.plan.starts_on
+    ? translate("passes.stopPendingHint")
+    : translate("passes.stopPlanHint", { date: renewalDay(balance.plan.renews_on) });
   return await form({
     title: `${translate("passes.stopPlan")}: ${holderText(balance)}`,
     send: translate("passes.stopPlan"),
     danger: true,
-    content: [el("p", { text: translate("passes.stopPlanHint") }), await laterBookings(plan)],
+    content: [el("p", { text: hint }), await laterBookings(plan)],
     work: () => api.post(`${ALL}/stop-plan`, plan),
   });
 }
@@ -109,42 +106,6 @@ export function balanceActions(balance, redraw) {
   };
   const stop = { name: "stop-plan", text: translate("passes.stopPlan"), act: opening(stopPlan) };
   return balance.plan ? [correction, stop] : [correction];
-}
-
-function correct(balance) {
-  const { unit } = balance;
-  const sign = choice(
-    [
-      ["-1", translate("passes.take")],
-      ["1", translate("admin.add")],
-    ],
-    "-1",
-    { name: "sign" },
-  );
-  const [amount, reason] = [amountInput(), textInput("reason", { required: true })];
-  return form({
-    title: translate("passes.correctOf", { name: holderText(balance) }),
-    send: translate("passes.correct"),
-    content: [
-      el("p", { text: translate("passes.left", { amount: amountText(balance.balance, unit) }) }),
-      el(
-        "div",
-        { class: "passes-fields" },
-        field(translate("passes.change"), sign),
-        field(translate(`passes.unit.${unit}`), amount),
-      ),
-      field(translate("admin.reason"), reason, translate("passes.reasonHint")),
-    ],
-    work: async () => {
-      const body = {
-        ...holderOf(balance),
-        unit,
-        amount: Number(sign.value) * amountOf(amount, unit),
-        reason: reason.value,
-      };
-      return await api.post(`${ALL}/corrections`, body);
-    },
-  });
 }
 
 /** Build a note for each space that requires passes, listing who is exempt. Only administrators get these notes. */

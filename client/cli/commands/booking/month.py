@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from calendar import monthrange
+from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
 
@@ -62,7 +63,7 @@ def _table(report: PeopleReport) -> RenderableType:
         return f"No bookings from {report.first_date} to {report.last_date}."
     table = render.table("Person", "Desk hours", "Room hours", "Charged", "No-shows", "Sold")
     for row in report.rows:
-        table.add_row(_name(row), *_cells(row), "\n".join(map(_sale_text, row.sales)))
+        table.add_row(_name(row), *_cells(row), "\n".join([*map(_sale_text, row.sales), *_fee_texts(row)]))
     sums = (
         _sold_text(kind, amount, unit)
         for name, (kind, unit) in SOLD_FIELDS.items()
@@ -92,6 +93,13 @@ def _cells(usage: Usage) -> list[str]:
 def _sale_text(sale: SaleView) -> str:
     remarks = [f"  {text}" for text in (sale.until and f"until {sale.until}", sale.reason) if text]
     return "\n".join([f"{sale.date} {_sold_text(sale.kind, sale.amount, sale.unit)}", *remarks])
+
+
+def _fee_texts(row: PersonUsage) -> Iterator[str]:
+    for rate in row.flat_rates:
+        yield f"flat rate, as of today: {rate.space_id}" + (f" ({rate.group.name})" if rate.group else "")
+    for desk in row.fixed_desks:
+        yield f"{desk.date} fixed desk: {desk.space_id}, {desk.label}\n  until {desk.until}"
 
 
 def _sold_text(kind: str, amount: float, unit: str) -> str:

@@ -18,6 +18,7 @@ from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.cli.pass_amounts import UNIT_NAMES, amount_text, reason_text
 from deskraft.client.private_files import write_private
 from deskraft.wire.passes import (
+    AppliesTo,
     BalanceView,
     CostView,
     LedgerLineView,
@@ -122,6 +123,8 @@ def refund(booking_id: str) -> None:
         for action, amount in (("Cancelling", preview.if_cancelled), ("Ending", preview.if_ended)):
             if amount is not None:
                 lines.append(f"{action} it now refunds {amount_text(amount, preview.unit)}.")
+        if preview.not_covered:
+            lines.append("The plan no longer covers its date in full, so the rest will be invoiced.")
         if preview.expired:
             lines.append(f"Expired since, and so not refunded: {amount_text(preview.expired, preview.unit)}.")
     context.show(preview, *lines, hint="It is too late to cancel it." if preview.if_cancelled is None else "")
@@ -164,18 +167,20 @@ def _adjustment(name: str, explanation: str) -> None:
         expires: datetime | None,
         valid_until: datetime | None,
         reason: str | None,
-        renews_on: datetime | None = None,
-        **grant_options: Any,
+        **own_options: Any,
     ) -> None:
-        if renews_on is not None:
-            grant_options["renews_on"] = renews_on.date()
+        for option in "renews_on", "starts_on":
+            if own_options.get(option):
+                own_options[option] = own_options[option].date()
+            else:
+                own_options.pop(option, None)
         if (login is None) == (group_id is None):
             raise click.UsageError("give --user or --group")
 
         async def work(client: Client) -> LedgerLineView:
             send = client.passes.grant if name == "grant" else client.passes.correct
             holder = await _holder(client, login, group_id)
-            if grant_options.get("repeat") and amount > 0:
+            if own_options.get("repeat") and "starts_on" not in own_options and amount > 0:
                 await plan_changes.confirm(client, unit, amount, holder)
             return await send(
                 amount,
@@ -184,13 +189,20 @@ def _adjustment(name: str, explanation: str) -> None:
                 valid_until=valid_until.date() if valid_until else "",
                 reason=reason or "",
                 **holder,
-                **grant_options,
+                **own_options,
             )
 
         line = context.run(work, hints.advise)
         context.show(line, _change_text(login or group_id, line), hint=format_warnings(line.warnings))
 
-    if name == "grant":
+    if name == "correct":
+        part_help = "Change only the pack with the given dates, or only the plan's current month."
+        click.option("--applies-to", type=click.Choice(get_args(AppliesTo)), help=part_help)(adjust)
+    else:
+        start_help = "The first date of an own-month plan, and its billing day. Nothing is granted before it."
+        click.option("--starts-on", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help=start_help)(
+            adjust
+        )
         renewal_help = "The plan's first renewal, at most a month ahead. It sets the day of the month."
         click.option("--renews-on", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help=renewal_help)(
             adjust
@@ -256,6 +268,8 @@ def _change_text(holder: str | None, line: LedgerLineView) -> str:
     balance = amount_text(line.balance, line.unit)
     if line.kind == "plan-stopped":
         return f"The plan is stopped. {holder} keeps {balance}."
+    if line.kind == "plan-changed" and line.valid_from:
+        return f"{holder} gets {line.monthly_amount:g} a month from {line.valid_from}, and can already book those dates."
     if line.kind == "plan-changed":
         return (
             f"{holder} still has {balance}, and gets {line.monthly_amount:g} a month from the next renewal."
@@ -319,7 +333,9 @@ def _plan_text(balance: BalanceView) -> str:
     plan = balance.plan
     if plan is None:
         return ""
-    when = "paused while blocked" if plan.paused else f"renews on {plan.renews_on}"
+    when = f"starts on {plan.starts_on}" if plan.starts_on else f"renews on {plan.renews_on}"
+    if plan.paused:
+        when = "paused while blocked"
     kind = "own-month plan" if plan.pays_for == "own-month" else "plan"
     return f"{kind} of {plan.amount:g} {when}"
 
@@ -334,7 +350,7 @@ def _balances(balances: Iterable[BalanceView]) -> Table:
     for balance in balances:
         expiring = ", ".join(_ending(lot) for lot in balance.lots if lot.expires_on or lot.valid_until)
         drawn = f"{balance.drawn_ahead:g} booked in later months" if balance.drawn_ahead else ""
-        not_covered = f"{balance.not_covered:g} not covered" if balance.not_covered else ""
+        not_covered = f"{balance.not_covered:g} not covered, to be invoiced" if balance.not_covered else ""
         expiring = "; ".join(filter(None, (expiring, _plan_text(balance), drawn, not_covered)))
         table.add_row(_whose(balance), amount_text(balance.balance, balance.unit), expiring)
     return table

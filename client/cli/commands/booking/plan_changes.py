@@ -26,7 +26,10 @@ def describe(preview: PlanChangeView, unit: PassUnit) -> list[str]:
         )
     if preview.count > len(preview.items):
         lines.append(f"  and {preview.count - len(preview.items)} more")
-    return [*lines, f"Month's end will show {amount_text(preview.not_covered, unit)} as not covered."]
+    return [
+        *lines,
+        f"Month's end will show {amount_text(preview.not_covered, unit)} as not covered, to be invoiced.",
+    ]
 
 
 async def confirm(client: Client, unit: PassUnit, amount: float, holder: dict[str, Any]) -> None:

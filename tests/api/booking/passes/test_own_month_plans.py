@@ -197,6 +197,11 @@ async def test_invalid_plan_terms_are_refused(sold):
     for terms in (
         HOURS | {"pays_for": "own-month"},
         HOURS | {"renews_on": "2051-03-15"},
+        HOURS | {"starts_on": "2051-03-15"},
+        MONTHLY | {"starts_on": "2051-02-28"},
+        MONTHLY | {"starts_on": "2052-03-02"},
+        MONTHLY | {"starts_on": "2051-03-15", "renews_on": "2051-03-20"},
+        MONTHLY | {"starts_on": "2051-03-15", "pays_for": "any-date"},
         PLAN | {"renews_on": "2051-03-01"},
         PLAN | {"renews_on": "2051-04-02"},
         PLAN | {"renews_on": "2051-03-15", "user_id": sold.alice_id},
@@ -217,3 +222,82 @@ async def test_refusal_tells_a_wrong_unit_a_late_date_and_lapsed_hours_apart(hou
     await hourly.grant(1, **HOURS)
     await hourly.book(8)
     assert await shortage(hourly, 9) is None
+
+
+async def test_plan_grants_nothing_before_its_start_but_its_months_can_be_booked(hourly):
+    line = await hourly.grant(10, **MONTHLY, starts_on="2051-03-31")
+    assert (line["kind"], line["amount"], line["valid_from"]) == ("plan-changed", 0, "2051-03-31")
+    assert await shortage(hourly, 29) == {"reason": "not-started", "date": "2051-03-31", "unit": None}
+    await hourly.book(30, slots=3)
+    assert await left(hourly, 29, 30, MAY - 2, MAY - 1) == [0, 7, 7, 10]
+    await hourly.go_to(30, 9)
+    (balance,) = (await hourly.get("/api/v1/me/passes"))["balances"]
+    plan = balance["plan"]
+    assert (balance["balance"], plan["starts_on"], plan["renews_on"]) == (7, None, "2051-04-30")
+
+
+async def test_plan_can_start_from_today_to_a_year_ahead_unless_the_holder_has_one(hourly):
+    assert (await hourly.grant(10, **MONTHLY, starts_on="2051-03-01"))["valid_until"] == "2051-03-31"
+    await hourly.grant(10, **MONTHLY, starts_on="2052-03-01", group_id="team")
+    for holder in {"user_id": hourly.alice_id}, {"group_id": "team"}:
+        body = MONTHLY | holder | {"amount": 5, "starts_on": "2051-04-01"}
+        await expect_problem(await hourly.node.post(PASSES, body, hourly.admin), 409, "has-plan")
+
+
+async def correct(office, amount, **terms):
+    body = HOURS | {"user_id": office.alice_id, "amount": amount, "reason": "A mistake"}
+    return await office.node.post(f"{PASSES}/corrections", body | terms, office.admin)
+
+
+async def lots(office):
+    (balance,) = (await office.get("/api/v1/me/passes"))["balances"]
+    return [lot["amount"] for lot in balance["lots"]]
+
+
+@pytest.mark.parametrize(
+    ("amount", "terms", "expected"),
+    [
+        (-2, {}, [8, 4, 6]),
+        (-2, {"applies_to": "pack"}, [10, 4, 4]),
+        (-2, {"applies_to": "pack", "valid_until": "2051-03-31"}, [10, 2, 6]),
+        (-2, {"applies_to": "month"}, [8, 4, 6]),
+        (2, {"applies_to": "month", "valid_until": "2051-03-31"}, [12, 4, 6]),
+    ],
+)
+async def test_correction_changes_the_pack_or_month_that_it_names(sold, amount, terms, expected):
+    await sold.grant(4, **HOURS, valid_until="2051-03-31")
+    await sold.grant(6, **HOURS)
+    assert (await correct(sold, amount, **terms)).status == 201
+    assert await lots(sold) == expected
+
+
+async def test_correction_never_takes_from_a_part_that_it_does_not_name(sold):
+    await sold.grant(1, **HOURS)
+    for amount, terms in (
+        (-2, {"applies_to": "pack"}),
+        (-1, {"applies_to": "pack", "valid_until": "2051-03-31"}),
+        (-11, {"applies_to": "month"}),
+        (-1, {"applies_to": "month", "valid_until": "2051-04-30"}),
+    ):
+        await expect_problem(await correct(sold, amount, **terms), 409, "balance-too-low")
+    await expect_problem(await correct(sold, 1, applies_to="month", user_id=sold.bob_id), 409, "no-plan")
+
+
+@pytest.mark.parametrize("pays_for", ["own-month", "any-date"])
+async def test_hours_that_are_added_to_a_used_month_expire_with_it(hourly, pays_for):
+    await hourly.grant(2, **MONTHLY, pays_for=pays_for)
+    await hourly.book(1, slots=2)
+    assert (await correct(hourly, 3, applies_to="month")).status == 201
+    assert await left(hourly, 2) == [3]
+    await hourly.go_to(APRIL, 9)
+    assert await lots(hourly) == [2]
+
+
+async def test_later_pack_pays_for_a_booking_that_is_not_covered_only_when_it_is_booked_again(sold):
+    booking = await sold.book(APRIL, slots=4)
+    await stop(sold)
+    assert [warning["code"] for warning in (await sold.grant(4, **HOURS))["warnings"]] == ["not-covered"]
+    assert (await sold.get(f"{booking}/refund", sold.admin))["not_covered"]
+    await act(sold, "cancel", booking)
+    assert "not_covered" not in await sold.get(f"{await sold.book(APRIL, slots=4)}/refund", sold.admin)
+    assert await sold.totals("balance", "not_covered") == [10, 0]

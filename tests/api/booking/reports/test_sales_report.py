@@ -165,7 +165,91 @@ async def test_exported_balances_show_plans_and_a_reimport_grants_nothing(office
         if row["plan_pays_for"] == pays_for
     ]
     assert plans == [("alice", "40", "2026-12-22"), ("bob", "2", "2026-12-22")]
-    assert sum(int(row[name] or 0) for row in rows for name in ("amount", "plan_left")) == 45
+    assert sum(int(row["amount"]) + int(row["plan_left"] or 0) for row in rows) == 45
     report = await office.post(f"{PASSES}/import", {"csv": await text_of(office, f"{PASSES}?format=csv")})
     assert (report["added"], report["changed"]) == (0, 0)
-    assert {warning["code"] for warning in report["warnings"]} == {"column-ignored", "rows-skipped"}
+    assert {warning["code"] for warning in report["warnings"]} == {"column-ignored"}
+
+
+async def test_worked_ledger_of_the_manual(office):
+    """The dates are those of `docs/integrating/passes.md`, moved so that its 10 March is today."""
+    await office.grant(5, unit="desk_hour")
+    await office.grant(40, **PLAN, starts_on=office.day(5))
+    await office.book(2, slots=2)
+    await office.book(6, slots=3)
+    await office.go_to(10, 9)
+    later = await office.book(38, slots=8)
+    await office.post(f"{PASSES}/stop-plan", {"user_id": office.alice_id, "unit": "desk_hour"}, status=201)
+    await office.post(f"{later}/move", {"slots": 6}, office.alice)
+    await office.go_to(36, 9)
+    lines = await table(office, f"{PASSES}/ledger?format=csv")
+    assert ", ".join(f"{line['kind']} {line['amount']}" for line in lines) == (
+        "granted 5, plan-changed 0, spent -2, advanced 3, spent -3, granted 40, advanced -3, "
+        "advanced 8, spent -8, plan-stopped 0, refunded 2, advanced -2, expired -37"
+    )
+    assert await sold(office, NOVEMBER) == {"alice": {"pack_desk_hours": 5, "plan_desk_hours": 40}}
+    assert await sold(office, DECEMBER) == {"alice": {"not_covered_desk_hours": 6}}
+
+
+async def test_plan_that_is_stopped_before_its_start_sells_nothing(office):
+    await office.grant(10, **PLAN, starts_on="2026-12-01")
+    await office.book(10, slots=4)
+    await office.post(f"{PASSES}/stop-plan", {"user_id": office.alice_id, "unit": "desk_hour"}, status=201)
+    await office.go_to(20, 9)
+    assert await sold(office, NOVEMBER) == {}
+    assert await sold(office, DECEMBER) == {"alice": {"not_covered_desk_hours": 4}}
+
+
+async def delete_team(office):
+    assert (await office.node.delete("/api/v1/admin/groups/team", office.admin)).status == 204
+
+
+async def test_deleted_group_keeps_its_name_and_owes_what_stays_booked(office):
+    await office.grant(10, **PLAN, group_id="team")
+    await office.book(1, slots=10)
+    first = await office.book(31, slots=4)
+    second = await office.book(32, slots=3, token=office.bob)
+    await delete_team(office)
+    assert await sold(office, NOVEMBER) == {"alice": {}, "Team": {"plan_desk_hours": 10}}
+    assert (await office.get(first))["paid"]["not_covered"]
+    assert (await office.get(PASSES, office.admin))["items"] == []
+    await office.post(f"{first}/cancel", token=office.alice)
+    assert (await sold(office, DECEMBER))["Team"] == {"not_covered_desk_hours": 3}
+    await office.post(f"{first}/restore", token=office.alice)
+    await office.post(f"{second}/move", {"date": "2027-01-05", "time": "10:00"}, office.bob)
+    assert (await sold(office, DECEMBER))["Team"] == {"not_covered_desk_hours": 4}
+    await office.go_to(200, 9)
+    await office.node.admin()  # The next entry runs the account's timer.
+    assert office.node.replica.state.passes.accounts == {}
+    january = f"{REPORT}?from=2027-01-01&to=2027-01-31"
+    assert (await sold(office, january))["Team"] == {"not_covered_desk_hours": 3}
+
+
+async def test_groups_that_had_the_same_id_are_invoiced_apart(office):
+    await office.grant(10, **PLAN, group_id="team", starts_on="2026-12-01")
+    booking = await office.book(10, slots=4)
+    await delete_team(office)
+    await office.post("/api/v1/admin/groups", {"id": "team", "name": "Others"}, status=201)
+    await office.node.post("/api/v1/admin/groups/team/members", {"add": [office.bob_id]}, office.admin)
+    await office.grant(10, **PLAN, group_id="team", starts_on="2026-12-01")
+    await office.book(11, slots=10, token=office.bob)
+    await delete_team(office)
+    await office.post(f"{booking}/move", {"slots": 1}, office.alice)
+    december = await sold(office, DECEMBER)
+    assert [december[name]["not_covered_desk_hours"] for name in ("Team", "Others")] == [1, 10]
+
+
+async def test_flat_rates_and_fixed_desks_have_a_row_without_a_booking(office):
+    async def fees(path):
+        rows = await table(office, f"{path}&format=csv")
+        return {row["name"]: (row["flat_rates"], row["fixed_desks"]) for row in rows}
+
+    desk = {"seat_id": "A2", "user_id": office.bob_id, "from": "2026-11-25", "until": "2026-12-10"}
+    await office.post("/api/v1/spaces/hq/assignments", desk, status=201)
+    limits = {"policies": [{"space_id": "hq", "policy": {}}, {"space_id": "berlin", "policy": {}}]}
+    await office.post(f"/api/v1/admin/users/{office.alice_id}/limits", limits)
+    assert await fees(DECEMBER) == {"alice": ("hq", ""), "bob": ("", "2026-12-01 – 2026-12-10 hq, Desk A2")}
+    assert await fees(f"{REPORT}?from=2026-10-01&to=2026-10-31") == {}, "neither had joined"
+    await office.set(group_policies=[{"group": "team", "policy": {}}])
+    assert (await office.node.post(f"/api/v1/admin/users/{office.alice_id}/block", {}, office.admin)).ok
+    assert await fees(f"{REPORT}?from=2027-01-01&to=2027-01-31") == {"bob": ("hq (Team)", "")}

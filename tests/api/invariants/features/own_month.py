@@ -50,6 +50,7 @@ class OwnMonthPlans(Machine):
         self.visits, self.months = {}, []
         self.amount = self.packs = 0
         self.is_blocked = False
+        self.starts_on = self._today()
         self.sell_plan(2, 0)
 
     def _cost(self, slots):
@@ -61,9 +62,13 @@ class OwnMonthPlans(Machine):
     def _is_renewal(self, day):
         return day.day == min(self.day_of_month, monthrange(day.year, day.month)[1])
 
+    def _sold_until(self):
+        """Return the day before the plan's next month, which is its first if it has not started."""
+        return max(self.months[-1].last, self.starts_on - ONE_DAY)
+
     def _month_of(self, day):
         """Return the month that was sold for a date, or the one that the plan will sell, or None."""
-        if day <= self.months[-1].last:
+        if day <= self._sold_until():
             return next((month for month in self.months if month.first <= day <= month.last), None)
         return self._planned_month(day) if self.amount and not self.is_blocked else None
 
@@ -115,7 +120,9 @@ class OwnMonthPlans(Machine):
         self._expect(shown["spent"], sum(visit.cost for visit in self.visits.values()), "charge-differs")
         self._expect((shown["balance"], ledger.total()), (balance, balance), "balance-differs")
         self._expect(
-            ledger["granted"], self.packs + sum(month.amount for month in self.months), "sale-differs"
+            ledger["granted"] + ledger["corrected"],
+            self.packs + sum(month.amount for month in self.months),
+            "sale-differs",
         )
         self._expect(ledger["advanced"] - shown["drawn_ahead"], self._not_covered(), "unreported")
         self._expect(violations(self.cluster.state), [], "unbalanced")
@@ -127,11 +134,20 @@ class OwnMonthPlans(Machine):
 
     # A stopped plan's month runs out first, because the model gives each date one month.
     @precondition(lambda self: self.amount or self.months[-1].last < self._today())
-    @rule(size=st.sampled_from((1, 3)), first_period=st.sampled_from((0, 9)))
-    def sell_plan(self, size, first_period):
+    @rule(
+        size=st.sampled_from((1, 3)),
+        first_period=st.sampled_from((0, 9)),
+        wait=st.sampled_from((0, 0, 5, 45)),
+    )
+    def sell_plan(self, size, first_period, wait=0):
         is_first, self.amount = not self.amount, size * self._cost(2)
         body = self.holder | {"amount": self.amount, "repeat": "monthly"}
-        if is_first:
+        if is_first and wait:
+            self.starts_on = self._today() + timedelta(wait)
+            body["starts_on"] = str(self.starts_on)
+            self.day_of_month = self.starts_on.day
+        elif is_first:
+            self.starts_on = self._today()
             renews_on = self._today() + timedelta(first_period)
             body |= {"pays_for": "own-month"} | ({"renews_on": str(renews_on)} if first_period else {})
             self.day_of_month = renews_on.day
@@ -146,6 +162,14 @@ class OwnMonthPlans(Machine):
         self.packs += self._cost(slots)
         self._check()
 
+    @precondition(_left_of_packs)
+    @rule()
+    def take_back_pack(self):
+        body = self.holder | {"amount": -1, "reason": "A mistake", "applies_to": "pack"}
+        assert self.call(STAFF, "POST", "admin/passes/corrections", body).ok
+        self.packs -= 1
+        self._check()
+
     @precondition(lambda self: self.amount and self._coming())
     @rule()
     def stop_plan(self):
@@ -154,7 +178,7 @@ class OwnMonthPlans(Machine):
         drawn = {
             name: visit.cost - visit.from_pack
             for name, visit in self.visits.items()
-            if visit.day > self.months[-1].last and visit.cost > visit.from_pack
+            if visit.day > self._sold_until() and visit.cost > visit.from_pack
         }
         listed = {item["booking_id"]: item["amount"] for item in preview["items"]}
         self._expect((listed, preview["not_covered"]), (drawn, sum(drawn.values())), "preview-differs")
@@ -166,7 +190,7 @@ class OwnMonthPlans(Machine):
     def reach_the_renewal(self, days_late, blocked):
         if blocked:
             self._set_blocked(True)
-        day = self.months[-1].last + timedelta(1 + days_late)
+        day = self._sold_until() + timedelta(1 + days_late)
         self.model.now = max(self.model.now, self.model.spaces["night"].minute_at(day, 0))
         self.cluster.set_clock(self.model.now)
         self._check()
