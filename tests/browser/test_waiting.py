@@ -55,8 +55,9 @@ async def test_another_date_leaves_a_placeholder_and_shows_the_wait(node, open_p
     may_answer = await hold_requests(page, "/availability")
     await page.locator(".date-day", has_text="24").click()
     await expect(note(page)).to_have_text(WAITING)
-    await expect(stage(page)).to_be_visible()
     await expect(page.locator("[data-state=free]:visible")).to_have_count(0)
+    placeholder = "(node) => getComputedStyle(node, '::after').visibility"
+    assert await stage(page).evaluate(placeholder) == "visible"
     may_answer.set()
     await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
     await expect(note(page)).to_have_count(0)
