@@ -36,6 +36,7 @@ from deskraft.node.raft.membership import Configuration, ConfigurationAt, Member
 from deskraft.node.transport.certificates import trusting
 from deskraft.wire.cluster import ClusterStatus
 from deskraft.wire.learners import stays_learner
+from deskraft.wire.problems import ProblemView
 
 EXIT_FAILED = 1
 EXIT_USAGE = 2
@@ -325,13 +326,16 @@ async def _request(session: aiohttp.ClientSession, url: str) -> ClusterStatus | 
         async with session.get(f"{url}/api/v1/cluster", timeout=timeout, allow_redirects=False) as response:
             if response.status == 421 and url.startswith("http://"):
                 return f"it accepts only HTTPS: use https://{url.removeprefix('http://')}"
-            if response.status != 200:
+            has_reason = response.status == 503 and response.content_type == "application/problem+json"
+            if response.status != 200 and not has_reason:
                 return f"status {response.status}"
             body = bytearray()
             async for chunk in response.content.iter_any():
                 body += chunk
                 if len(body) > MAX_ANSWER_BYTES:
                     return "this is not a Deskraft node"
+            if has_reason:
+                return msgspec.json.decode(body, type=ProblemView).detail
             return msgspec.json.decode(body, type=ClusterStatus)
     except TimeoutError:
         return "the request timed out"

@@ -18,7 +18,7 @@ from deskraft.api.core.transport.responses import empty_response, json_response,
 from deskraft.node.replica import Replica
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificate
-from deskraft.wire.cluster import LiveView
+from deskraft.wire.cluster import READING_DATA, LiveView
 
 # Connections accepted while the node loads its data. Each is closed after its response.
 MAX_CONNECTIONS = 100
@@ -46,7 +46,7 @@ async def serve_while_loading(
         elif request.path == "/livez" and request.method == "GET":
             response = json_response(LiveView("alive"), 0)
         else:
-            reason = f"this node is reading its data: {progress.percent} %"
+            reason = f"{READING_DATA}: {progress.percent} %"
             response = problem_response(ApiError("unavailable", reason), 0)
         if "Origin" in request.headers:
             # Allow any origin, so that other members' pages can read the error and fail over. The response has no private data.

@@ -27,6 +27,7 @@ from deskraft.client.models import (
     Who,
 )
 from deskraft.wire.accounts import ProfileView
+from deskraft.wire.cluster import READING_DATA
 from deskraft.wire.verdict import conflicts
 
 DIGEST_CHARACTERS = 8
@@ -48,6 +49,11 @@ class NodeView(Struct, frozen=True):
     server: str
     answer: Cluster | None
     error: str | None
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether the node has answered that it is reading its data."""
+        return (self.error or "").startswith(READING_DATA)
 
 
 def table(*columns: str, whole: str | None = None) -> Table:
@@ -176,7 +182,8 @@ def nodes_table(views: Sequence[NodeView], unseen: Sequence[Member] = ()) -> Tab
         address = view.server.removeprefix("http://")  # Omit the scheme so that the table fits in 80 columns.
         if view.answer is None:
             if node_at(view.server, unseen) is None:
-                table.add_row(node_at(view.server, members) or "?", address, Text("✗ no answer", style="red"))
+                state = Text("  starting", "yellow") if view.is_starting else Text("✗ no answer", "red")
+                table.add_row(node_at(view.server, members) or "?", address, state)
             continue
         status = view.answer
         reaches = [member.id for member in status.members if member.reachable and member.id != status.node_id]

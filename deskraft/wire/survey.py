@@ -7,8 +7,10 @@ from itertools import combinations
 from typing import Protocol
 
 from deskraft.wire.cluster import ClusterStatus, ConditionView, MemberStatus
+from deskraft.wire.refusals import Refusal, refusals_of
 
 LAG_ENTRIES = 1_000  # A smaller lag is normal under load.
+LEADER_LOSSES = 3  # A cluster that has lost its leader this often in a minute is not healthy.
 
 
 class Alarms(Protocol):
@@ -29,9 +31,24 @@ class Survey:
 
     def __init__(self, statuses: Iterable[ClusterStatus], alarms: Iterable[Alarms] = ()) -> None:
         self.statuses = {status.node_id: status for status in statuses}
-        self.newest = max(self.statuses.values(), key=_recency)
-        self.members = self.newest.members
         self.conditions = {node.condition.node_id: node.condition for node in alarms if node.condition}
+        failures = (
+            failure for condition in self.conditions.values() for failure in condition.link_failures or ()
+        )
+        self.refusals = refusals_of(failures, running=self.statuses)
+        # The terms and indexes of a node with another cluster's data say nothing about this cluster.
+        strangers = {refusal.node_id for refusal in self.refusals if refusal.kind == "other-founding"}
+        own_statuses = [status for status in self.statuses.values() if status.node_id not in strangers]
+        self.comparable = own_statuses or list(self.statuses.values())
+        self.newest = max(self.comparable, key=_recency)
+        self.members = self.newest.members
+        refused = {refusal.node_id for refusal in self.refusals}
+        # The nodes' own reasons, by node id. A refusal says more than its consequences.
+        self.not_ready = {
+            node_id: condition.not_ready
+            for node_id, condition in sorted(self.conditions.items())
+            if condition.not_ready and node_id not in refused
+        }
         self.broken_links = self._broken_links()
         self.up = {member.id for member in self.members if self._is_up(member)}
         # Only administrators see whether an unreachable node votes. Counting it as a voter never overstates the tolerance.
@@ -44,6 +61,8 @@ class Survey:
         self.not_serving = self._named_in(lambda condition: condition.not_serving)
         self.lacking_time_zones = self._named_in(lambda condition: condition.lacking_time_zones)
         self.wrong_clocks = self._named_in(lambda condition: condition.wrong_clocks)
+        losses = max((condition.leader_losses for condition in self.conditions.values()), default=0)
+        self.leader_losses = losses if losses >= LEADER_LOSSES else 0
         # The leader's condition decides about the disks. A follower's stands in for a leader before 0.9.0.
         sources = [self.newest.node_id, *sorted(self.up)]
         self.condition = next(filter(None, map(self.conditions.get, sources)), None)
@@ -63,6 +82,8 @@ class Survey:
 
     def may_fail(self, without: Iterable[str] = ()) -> int:
         """Return how many voters, whichever they are, may fail while the others still book. The nodes `without` do not count."""
+        if self.leader_losses:
+            return 0
         removed = set(without)
         voters = self.voters - removed
         majority = _majority(len(voters))
@@ -98,6 +119,11 @@ class Survey:
     def far_from(self, node_id: str) -> set[str]:
         """Return the followers to which a follower's link is too slow for an election."""
         return _other_ends(self.slow_links, node_id)
+
+    def refusal_text(self, refusal: Refusal) -> str:
+        """Describe one of `refusals`, without its subject. A node that does not answer may have stopped because of it."""
+        verb = "is" if refusal.node_id in self.statuses else "was last"
+        return f"{verb} refused by {' and '.join(refusal.by)}: {refusal.reason}"
 
     def has_leader(self) -> bool:
         """Return whether a leader is known, is up, and has not stepped down."""
@@ -148,7 +174,9 @@ class Survey:
     def _slow_links(self) -> set[frozenset[str]]:
         """Return the slow links that an election may need. The leader's are not among them: it needs no election while it runs."""
         followers = (self.voters & self.up) - {self.newest.leader_id}
-        links = (link for condition in self.conditions.values() for link in condition.slow_links)
+        # A learner that still runs 0.9.0 applies that release's limit, which no voter may need any more.
+        judges = self.conditions.keys() & self.voters or self.conditions.keys()
+        links = (link for node_id in judges for link in self.conditions[node_id].slow_links)
         return {frozenset(link) for link in links if followers.issuperset(link)}
 
     def _named_in(self, listed: Callable[[ConditionView], list[str]]) -> set[str]:
@@ -175,6 +203,8 @@ class Survey:
         if self.newest.leader_id in self.unlinked_from(member.id):
             return False
         status = self.statuses.get(member.id)
+        if status is not None and status not in self.comparable:
+            return False
         if self.newest.role == "leader":
             return member.reachable and (status is None or status.leader_id == self.newest.node_id)
         if status is not None:

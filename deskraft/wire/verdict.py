@@ -6,7 +6,7 @@ its peers' heartbeats, for the cluster screen and the metrics.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from deskraft.wire.cluster import ClusterStatus, NodeProblemView, VerdictView
 from deskraft.wire.survey import LAG_ENTRIES as LAG_ENTRIES
@@ -36,15 +36,22 @@ _PROBLEMS = {
 
 
 def verdict_of(
-    statuses: Sequence[ClusterStatus], alarms: Sequence[Alarms] = (), *, asked_all: bool = True
+    statuses: Sequence[ClusterStatus],
+    alarms: Sequence[Alarms] = (),
+    *,
+    asked_all: bool = True,
+    starting: Collection[str] = (),
 ) -> VerdictView:
-    """Judge the cluster by its nodes' statuses and alarms. With `asked_all`, a node whose status is missing has a problem."""
+    """Judge the cluster by its nodes' statuses and alarms. With `asked_all`, a node whose status is missing has a problem.
+
+    The nodes `starting` have answered that they are reading their data.
+    """
     if not statuses:
         return VerdictView("unknown", 0, "Unknown: no node answers")
-    disagreement = "; ".join(conflicts(statuses)) or _first(node.disagreement for node in alarms)
+    survey = Survey(statuses, alarms)
+    disagreement = "; ".join(conflicts(survey.comparable)) or _first(node.disagreement for node in alarms)
     if disagreement:
         return VerdictView("inconsistent", 0, f"Inconsistent: {disagreement}", disagreement=disagreement)
-    survey = Survey(statuses, alarms)
     problems = []
     facts = []
     for member in survey.members:
@@ -52,11 +59,16 @@ def verdict_of(
             problems.append(NodeProblemView(member.id, kind))
             peer_ids = survey.far_from(member.id) if kind == "slow-link" else survey.unlinked_from(member.id)
             peers = " and ".join(sorted(peer_ids & survey.up))
-            facts.append(f"{member.id} {_PROBLEMS[kind].format(lag=survey.lag(member), peers=peers)}")
+            text = "is reading its data" if member.id in starting else _PROBLEMS[kind]
+            if kind == "cut-off" and member.id in survey.not_ready:
+                text = "is not ready"  # A node that fetches the state over a slow line only looks cut off.
+            facts.append(f"{member.id} {text.format(lag=survey.lag(member), peers=peers)}")
     if survey.low_disks and not any(problem.kind == "disk-low" for problem in problems):
         # Only administrators see which disks these are.
         nodes = "a node is" if survey.low_disks == 1 else f"{survey.low_disks} nodes are"
         facts.append(f"{nodes} low on disk space")
+    if survey.leader_losses:
+        facts.append(leader_losses_text(survey.leader_losses))
     time_ahead_seconds = max((node.time_ahead_seconds for node in alarms), default=0.0)
     gap_seconds = round(time_ahead_seconds) if time_ahead_seconds >= TIME_AHEAD_SECONDS else 0
     if gap_seconds:
@@ -73,6 +85,7 @@ def verdict_of(
         time_ahead_seconds=gap_seconds,
         clock_alarm=clock_alarm,
         condition=survey.condition,
+        leader_losses=survey.leader_losses,
     )
 
 
@@ -93,6 +106,11 @@ def conflicts(statuses: Iterable[ClusterStatus]) -> list[str]:
 def may_fail_text(count: int) -> str:
     """Return a phrase such as "one may fail"."""
     return f"{_NUMBERS.get(count, count)} may fail"
+
+
+def leader_losses_text(count: int) -> str:
+    """Say that the cluster keeps losing its leader."""
+    return f"the leader was lost {count} times in the last minute"
 
 
 def time_ahead_text(seconds: int) -> str:

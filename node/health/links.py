@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from itertools import combinations
 
-from deskraft.node.raft.election import RETRY_SECONDS
 from deskraft.node.raft.messages import HealthReport
 
-USABLE_ROUND_TRIP_SECONDS = max(
-    RETRY_SECONDS
-)  # A candidate ignores the answers to its earlier rounds of pre-votes.
-SYNCS_PER_MESSAGE = 2  # Before it is sent, a message may wait for the running sync and for the next.
+# Limit on a round trip plus a sync on each end, which a vote waits for: the 500 ms at which elections work, and measuring error.
+USABLE_VOTE_SECONDS = 0.52
+# The longest usable round trip while a voter runs a release up to 0.9.0, which discards later answers to its pre-votes.
+OLD_ROUND_TRIP_SECONDS = 0.12
 
 
 def silent_links(reports: Mapping[str, HealthReport]) -> set[tuple[str, ...]]:
@@ -24,21 +23,29 @@ def silent_links(reports: Mapping[str, HealthReport]) -> set[tuple[str, ...]]:
     }
 
 
-def slow_links(reports: Mapping[str, HealthReport]) -> set[tuple[str, ...]]:
-    """Return the links whose round trip is too long."""
-    return {
-        (one, other)
-        for one, other in combinations(sorted(reports), 2)
-        if _round_trip_seconds(reports, one, other) > USABLE_ROUND_TRIP_SECONDS
-    }
+def slow_links(reports: Mapping[str, HealthReport], *, has_old_voter: bool) -> set[tuple[str, ...]]:
+    """Return the links on which a vote takes too long. `has_old_voter`: a voter runs a release up to 0.9.0."""
+    links: set[tuple[str, ...]] = set()
+    for one, other in combinations(sorted(reports), 2):
+        link_seconds = round_trip_seconds(reports, one, other)
+        vote_seconds = sync_seconds(reports, one) + link_seconds + sync_seconds(reports, other)
+        if vote_seconds > USABLE_VOTE_SECONDS or (has_old_voter and link_seconds > OLD_ROUND_TRIP_SECONDS):
+            links.add((one, other))
+    return links
 
 
-def _round_trip_seconds(reports: Mapping[str, HealthReport], one: str, other: str) -> float:
-    """Return the link's round trip without the time that the disks can explain, or 0 if it is unknown."""
-    seconds = 0.0
-    for report, peer_id in ((reports[one], other), (reports[other], one)):
-        if peer_id not in report.hears or peer_id not in report.heartbeat_ages_ms:
+def round_trip_seconds(reports: Mapping[str, HealthReport], one: str, other: str) -> float:
+    """Return the round trip between two nodes, or 0 if it is unknown."""
+    age_sum_ms = 0
+    for node_id, peer_id in ((one, other), (other, one)):
+        report = reports.get(node_id)
+        if report is None or peer_id not in report.hears or peer_id not in report.heartbeat_ages_ms:
             return 0.0
-        seconds += report.heartbeat_ages_ms[peer_id] / 1000
-        seconds -= SYNCS_PER_MESSAGE * (report.sync_seconds or 0.0)
-    return seconds
+        age_sum_ms += report.heartbeat_ages_ms[peer_id]
+    return age_sum_ms / 1000
+
+
+def sync_seconds(reports: Mapping[str, HealthReport], node_id: str) -> float:
+    """Return the usual duration of a node's syncs, or 0 if it is unknown."""
+    report = reports.get(node_id)
+    return (report.sync_seconds or 0.0) if report else 0.0

@@ -7,8 +7,9 @@ LASTING_CHECKS, so that load, an election or a restart raises no alarm. It stops
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
+from deskraft.node import upgrades
 from deskraft.node.health.lasting import Lasting
 from deskraft.node.health.links import silent_links, slow_links
 from deskraft.node.health.recent_syncs import RecentSyncs
@@ -26,6 +27,7 @@ LASTING_CHECKS = 3  # A fault enters the verdict after this many health checks.
 FOLLOWER_PROBE_SECONDS = 1.5
 # A node with slower syncs counts as failing: a majority that needs its disk misses requests' deadlines, or loses its leader.
 USABLE_SYNC_SECONDS = 0.5
+LATE_PRE_VOTES_VERSION = 10  # The releases that support this version count late answers to their pre-votes.
 
 
 class HealthMonitor:
@@ -57,7 +59,7 @@ class HealthMonitor:
         self._check_time_zones()
         reports = self._reports()
         self._broken.record(silent_links(reports))
-        self._slow.record(slow_links(reports))
+        self._slow.record(self._slow_links(reports))
         self._slow_leader.check(core, reports, now)
 
     def condition(self) -> ConditionView:
@@ -73,7 +75,7 @@ class HealthMonitor:
         return ConditionView(
             node_id=core.node_id,
             broken_links=sorted(list(link) for link in silent_links(reports) if link in self._broken),
-            slow_links=sorted(list(link) for link in slow_links(reports) if link in self._slow),
+            slow_links=sorted(list(link) for link in self._slow_links(reports) if link in self._slow),
             not_serving=sorted(node_id for node_id, report in reports.items() if not report.serves),
             lacking_time_zones=sorted(
                 node_id for node_id, report in reports.items() if not report.has_time_zones
@@ -81,7 +83,15 @@ class HealthMonitor:
             wrong_clocks=sorted(wrong_clocks),
             low_disks=sum(map(core.reserves.low, voter_ids)),
             disks_full=not leader_report.may_grow,
+            leader_losses=core.leader_losses.recent(),
         )
+
+    def _slow_links(self, reports: Mapping[str, HealthReport]) -> set[tuple[str, ...]]:
+        core = self._pipeline.core
+        voter_ids = core.journal.membership.configuration.voters
+        programs = filter(None, (upgrades.program_of(core, voter_id) for voter_id in voter_ids))
+        has_old_voter = any(program.versions[-1] < LATE_PRE_VOTES_VERSION for program in programs)
+        return slow_links(reports, has_old_voter=has_old_voter)
 
     def _serves(self) -> bool:
         return self._reads_work() and (self.syncs.usual_seconds or 0.0) < USABLE_SYNC_SECONDS

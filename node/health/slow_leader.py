@@ -1,7 +1,8 @@
 """Transfers leadership away from a slow disk.
 
-Every write waits for the leader's sync, but only for the fastest followers. The transfer is the one that an operator can
-request. Elections are not affected, so a slow node still leads when it is needed.
+Every write waits for the leader's sync, but only for the fastest followers. Reads wait for no sync, so a more distant
+leader only slows them. The transfer is the one that an operator can request. Elections are not affected, so a slow node still
+leads when it is needed.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from deskraft.node.health.lasting import Lasting
+from deskraft.node.health.links import round_trip_seconds, sync_seconds
 from deskraft.node.health.recent_syncs import RecentSyncs
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.membership_changes import CAUGHT_UP_ENTRIES
@@ -17,6 +19,12 @@ from deskraft.wire.verdict import SLOW_SYNC_SECONDS
 
 FASTER_FACTOR = 3  # A slow leader hands over only to a voter whose syncs are this many times as fast.
 FASTER_CHECKS = 10  # The successor must have been faster for this many checks, so that a burst moves nothing.
+GAIN_FACTOR = (
+    3  # A hand-over must save a write this many times the delay that the successor's longer links add.
+)
+SAME_SITE_SECONDS = (
+    0.005  # Links that add less than this to a request do not stand in the way of a hand-over.
+)
 # Minimum interval between a node's hand-overs for a slow disk. A disk may be slow only under a leader's load.
 AGAIN_SECONDS = 600.0
 
@@ -35,7 +43,12 @@ class SlowLeader:
         # The median stays high for a while after the disk has recovered.
         own_seconds = min(self._syncs.usual_seconds or 0.0, self._syncs.latest_seconds)
         is_slow = core.own_term_applied() and own_seconds > SLOW_SYNC_SECONDS
-        faster = _faster_than(own_seconds, reports) if is_slow else {}
+        candidates = _faster_than(own_seconds, reports) if is_slow else {}
+        faster = {
+            peer_id: seconds
+            for peer_id, seconds in candidates.items()
+            if _is_near_enough(core, peer_id, reports)
+        }
         self._faster.record(faster)
         if now < self._allowed_at:
             return
@@ -57,6 +70,35 @@ def _faster_than(own_seconds: float, reports: Mapping[str, HealthReport]) -> dic
         for node_id, report in reports.items()
         if report.sync_seconds is not None and report.sync_seconds * FASTER_FACTOR <= own_seconds
     }
+
+
+def _is_near_enough(core: Core, peer_id: str, reports: Mapping[str, HealthReport]) -> bool:
+    """Return whether the peer's faster disk clearly outweighs its longer links.
+
+    A request to this node loses the most, because it would first travel to the peer.
+    """
+    own_read_seconds, own_write_seconds = _seconds_as_leader(core, core.node_id, reports)
+    read_seconds, write_seconds = _seconds_as_leader(core, peer_id, reports)
+    added_seconds = round_trip_seconds(reports, core.node_id, peer_id) + read_seconds - own_read_seconds
+    saved_seconds = own_write_seconds - write_seconds
+    return added_seconds <= max(SAME_SITE_SECONDS, saved_seconds / GAIN_FACTOR)
+
+
+def _seconds_as_leader(
+    core: Core, leader_id: str, reports: Mapping[str, HealthReport]
+) -> tuple[float, float]:
+    """Estimate how long a leader would take to confirm a read with a majority, and to commit a write."""
+    configuration = core.journal.membership.configuration
+    reads = [0.0]
+    writes = [0.0]
+    for voter_id in configuration.voters:
+        if voter_id != leader_id and (voter_id == core.node_id or core.reachable(voter_id)):
+            link_seconds = round_trip_seconds(reports, leader_id, voter_id)
+            reads.append(link_seconds)
+            writes.append(link_seconds + sync_seconds(reports, voter_id))
+    read_seconds = max(sorted(reads)[: configuration.majority])
+    write_seconds = max(sorted(writes)[: configuration.majority])
+    return read_seconds, sync_seconds(reports, leader_id) + write_seconds
 
 
 def _can_lead(core: Core, peer_id: str, reports: Mapping[str, HealthReport]) -> bool:

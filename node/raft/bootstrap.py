@@ -56,11 +56,13 @@ class BootstrapCheck:
 
     def why_waiting(self) -> str:
         """Return a message for the operator that lists the members blocking the bootstrap, or "" if there are none."""
-        awaited, holders = self.awaits(), self._holders()
+        awaited = self.awaits()
         if not awaited:
             return ""
-        listed = ", ".join(f"{id_} {'has data' if id_ in holders else 'is unreachable'}" for id_ in awaited)
-        return f"this disk is empty, and a new cluster needs all its nodes, with empty disks: {listed}"
+        if holders := sorted(self._holders()):
+            return f"this disk is empty, and the cluster's data is on {' and '.join(holders)}: this node waits for a leader to send it"
+        listed = ", ".join(f"{id_} is unreachable" for id_ in awaited)
+        return f"this disk is empty, so this node waits for a running cluster, or for all nodes of a new one: {listed}"
 
     def may_promise(self) -> bool:
         """Return whether this member may vote, campaign and acknowledge. The permission is persisted before its first use.

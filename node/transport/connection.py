@@ -54,7 +54,7 @@ class LinkOwner(Protocol):
     def dialled_refused(self, peer_id: str, verdict: Verdict) -> None: ...
     def dialled_down(self, peer_id: str, link: DialledLink) -> None: ...
     def handshake_started(self, link: AcceptedLink) -> None: ...
-    def handshake_refused(self) -> None: ...
+    def handshake_refused(self, why: str) -> None: ...
     def note_refusal(self, introduction: Introduction, verdict: Verdict) -> None: ...
     def accepted_up(self, peer_id: str, link: AcceptedLink) -> None: ...
     def accepted_down(self, link: AcceptedLink) -> None: ...
@@ -190,11 +190,16 @@ class AcceptedLink(asyncio.Protocol):
             if response := self._end.received(data):
                 self._respond(response)
             self._read_frames()
-        except UnauthenticatedPeerError:
-            self._owner.handshake_refused()
+        except UnauthenticatedPeerError as error:
+            self._owner.handshake_refused(str(error))
             self.transport.abort()
         except LinkError as error:
             self.close(str(error))
+
+    @property
+    def arriving_bytes(self) -> int:
+        """How much of an incomplete frame has arrived."""
+        return self._end.arriving_bytes
 
     def take_progress(self) -> bool:
         """Return whether any byte has arrived since the last call."""

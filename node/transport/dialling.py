@@ -23,8 +23,10 @@ from deskraft.node.raft.membership import Verdict
 from deskraft.node.runtime.uncaught_exceptions import raise_from_task
 from deskraft.node.transport.certificates import Certificate
 from deskraft.node.transport.connection import HANDSHAKE_SECONDS, DialledLink, LinkOwner
+from deskraft.node.transport.link_failures import LinkFailures
 from deskraft.node.transport.peer_name import PeerName
-from deskraft.node.transport.refusal_texts import refusal_text
+from deskraft.node.transport.refusal_texts import CLOSED, NO_TLS, refusal_text
+from deskraft.wire.refusals import NO_CONNECTION
 
 log = logging.getLogger("deskraft.peers")
 
@@ -55,7 +57,9 @@ class Route(NamedTuple):
 class DiallingOwner(LinkOwner, Protocol):
     """The part of `Mesh` that dialling uses."""
 
+    node_id: str
     certificate: Certificate | None
+    failures: LinkFailures
 
     @property
     def must_be_sealed(self) -> bool: ...
@@ -127,7 +131,10 @@ class Dialling:
         return self._names[host]
 
     def _start_next_attempt(self) -> None:
-        idle = [route for route in self._routes() if route not in self._attempts]
+        routes = self._routes()
+        if not routes and self._name(self.address[0]).is_failing:
+            self._record_own(NO_CONNECTION, "its name does not resolve")
+        idle = [route for route in routes if route not in self._attempts]
         if not idle:
             return
         if self._tried.issuperset(idle):
@@ -156,6 +163,7 @@ class Dialling:
                 self._log_once(f"no TLS with {self._peer_id} ({route}): {_tls_reason(error)}")
             else:
                 self._log_once(f"cannot connect to {self._peer_id} ({route}): {_reason(error)}")
+            self._record_error(error, has_tls_failed=has_tls_failed)
             self._count_failure()
             return has_tls_failed
         has_timed_out = await _until_closed(link)
@@ -202,6 +210,20 @@ class Dialling:
         self._tried.clear()
         self._logged.clear()
 
+    def _record_error(self, error: OSError, *, has_tls_failed: bool) -> None:
+        if not has_tls_failed or isinstance(error, TimeoutError):
+            self._record_own(NO_CONNECTION, _reason(error))
+        elif not self._mesh.must_be_sealed:
+            return  # The attempt without TLS follows.
+        elif isinstance(error, ssl.SSLCertVerificationError):
+            reason = f"its certificate is not valid ({error.verify_message})"
+            self._mesh.failures.record(self._peer_id, self._mesh.node_id, "certificate", reason)
+        else:
+            self._mesh.failures.record(self._peer_id, self._mesh.node_id, NO_TLS, refusal_text(NO_TLS))
+
+    def _record_own(self, kind: str, reason: str) -> None:
+        self._mesh.failures.record(self._mesh.node_id, self._peer_id, kind, reason)
+
     def _count_failure(self) -> None:
         is_running = self._mesh.hears(self._peer_id)
         self._failures = self._failures + 1 if is_running else 0
@@ -212,6 +234,7 @@ class Dialling:
             self._failures = 0
             message = "%s (%s) leaves our handshake open (%d unanswered so far): %s, or is it hung, or is the network down?"
         else:
+            self._record_own(CLOSED, refusal_text(CLOSED))
             self._count_failure()
             message = "%s (%s) closed our handshake (%d unanswered so far): %s, or are cluster, secret_file and release the same there?"
         self._unanswered += 1

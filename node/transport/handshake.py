@@ -249,6 +249,11 @@ class Listener:
             raise UnauthenticatedPeerError("its hello is addressed to another node")
         return hello
 
+    @property
+    def arriving_bytes(self) -> int:
+        """How much of an incomplete frame has arrived."""
+        return len(self._buffer) - self._read_bytes
+
     def frames(self) -> Iterator[bytes]:
         """Yield the payloads of the complete frames in order. The first frame is empty and authenticates the sender. Raises LinkError."""
         while self._key is not None and (payload := self._next(self._key)) is not None:

@@ -89,6 +89,10 @@ async def test_alarms_are_shown_although_the_logs_match(cluster: ProcessCluster,
     problems = [{"node_id": node_id, "kind": "link"} for node_id in ("n2", "n3")]
     verdict.update(state="degraded", condition=None, problems=problems, voters_up=3, majority=2)
     await expect(page.locator("[data-health=worn]")).to_contain_text("is broken: n2, n3. The next failure")
+    verdict.update(problems=[], leader_losses=4)
+    await expect(page.locator("[data-health=worn]")).to_contain_text(
+        "in the last minute: 4. The next failure"
+    )
     verdict.update(state="inconsistent", clock_alarm="", disagreement="n1 against n2")
     await expect(page.locator("[data-health=down]")).to_contain_text("The nodes disagree")
     await expect(page.locator("[data-copies=differ]")).to_be_visible()

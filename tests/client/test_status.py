@@ -128,3 +128,13 @@ def test_caller_behind_a_tunnel_sees_each_node_once_and_what_the_cluster_says(sh
     assert (len(report["nodes"]), report["may_fail"], report["cluster_says"][:7]) == (3, 1, "Healthy")
     found = json.loads(shell("cluster", "doctor", "--json").stdout)["findings"]
     assert {finding["about"] for finding in found} == {"address"}
+
+
+def test_status_passes_on_own_reasons_and_refusals(shell, trio):
+    refusal = {"node_id": "n3", "peer_id": "n2", "kind": "other-disk", "reason": "why", "seconds_ago": 0}
+    condition = {"node_id": "n2", "not_ready": "it is busy", "link_failures": [refusal]}
+    own_verdict = {"state": "degraded", "may_fail": 0, "summary": "", "condition": condition}
+    trio[1].on("GET /api/v1/cluster/verdict", ok(own_verdict))
+    reasons = ["n3 is refused by n2: why", "n2 is not ready: it is busy"]
+    assert json.loads(shell("cluster", "status", "--json").stdout)["reasons"] == reasons
+    assert "\n".join(reasons) in shell("cluster", "status").stdout

@@ -11,7 +11,7 @@ from deskraft.client.cli.commands.cluster.verdict import verdict
 from deskraft.client.cli.render import NodeView
 from deskraft.client.doctor import Examined, Node, findings
 from deskraft.client.models import Cluster, Diagnosis, Verdict
-from deskraft.wire.cluster import ConditionView
+from deskraft.wire.cluster import ConditionView, LinkFailureView
 from tests.client.fake import cluster
 
 
@@ -152,6 +152,7 @@ NO_ZONE = "lacks the time zone of a space"
         (3, {"lacking_time_zones": ["n2"]}, "degraded", f"one may fail; n2 {NO_ZONE}"),
         (3, {"lacking_time_zones": ["n2", "n3"]}, "degraded", f"none may fail; n2 {NO_ZONE}"),
         (5, {"low_disks": 1}, "degraded", "one may fail; a node is low on disk space"),
+        (3, {"leader_losses": 3}, "degraded", "none may fail; the leader was lost 3 times"),
         (3, {"low_disks": 2, "disks_full": True}, "unavailable", "the disks are full"),
     ],
 )
@@ -164,7 +165,7 @@ def test_half_failure_is_in_the_verdict_and_is_a_fault_for_the_doctor(size, faul
     )
     found = findings(Examined({"n1": Node("n1", responses[0].answer, faultless)}))
     assert found[0].level == "fault"
-    assert any(finding.about == "spare" for finding in found) == ("none may fail" in text)
+    assert any(finding.about in ("spare", "leader") for finding in found) == ("none may fail" in text)
 
 
 def test_follower_reports_full_disks_for_a_leader_without_a_condition():
@@ -181,3 +182,75 @@ def test_broken_link_of_a_node_without_a_condition_is_read_from_its_status():
     assert (
         str(verdict(views(3, n2={"members": members}))) == f"Degraded: 3 of 3 nodes; none may fail; {NO_LINK}"
     )
+
+
+def test_learner_with_the_old_limit_finds_no_slow_link_between_voters():
+    own_verdicts = [own_verdict("n1"), own_verdict("n4", slow_links=[["n2", "n3"]])]
+    assert verdict(views(4, learners="n4"), own_verdicts).state == "healthy"
+
+
+def failure(node_id, peer_id, kind, seconds_ago=0):
+    return LinkFailureView(node_id, peer_id, kind, f"<{kind}>", seconds_ago)
+
+
+def advice(responses, failures=(), **not_ready):
+    """Return the doctor's findings as one text. Each node that answers reports the failures of its own links."""
+    nodes = {}
+    for view in responses:
+        own = [link for link in failures if view.server in (link.node_id, link.peer_id)]
+        reported = own_verdict(view.server, link_failures=own, not_ready=not_ready.get(view.server, ""))
+        nodes[view.server] = Node(view.server, view.answer, None, view.error or "", view.answer and reported)
+    return "\n".join(f"{found.member}: {found.found}. {found.fix}" for found in findings(Examined(nodes)))
+
+
+def mutual(kind):
+    return [failure(*ends, kind) for peer_id in ("n1", "n2") for ends in (("n3", peer_id), (peer_id, "n3"))]
+
+
+@pytest.mark.parametrize(
+    "kind", ["other-founding", "other-rules", "certificate", "closed", "of-a-later-release"]
+)
+def test_mutual_refusal_is_one_finding_against_the_odd_node_without_advice_about_ports(kind):
+    text = advice(views(3, cut_off="n3"), mutual(kind))
+    assert text.startswith(f"n3: is refused by n1 and n2: <{kind}>")
+    assert (text.count("refused by"), "Open" in text, "Start n3" in text) == (1, False, False)
+
+
+def test_term_of_a_node_with_other_data_does_not_hide_the_leader():
+    own_verdicts = [own_verdict("n1", link_failures=mutual("other-founding"))]
+    result = verdict(views(3, cut_off="n3", n3={"term": 9, "digest": "ff00"}), own_verdicts)
+    assert str(result) == "Degraded: 2 of 3 nodes; none may fail; n3 is cut off from the leader"
+
+
+def test_precise_refusal_replaces_the_closed_handshake():
+    text = advice(views(3, cut_off="n3"), [*mutual("closed"), failure("n1", "n3", "no-tls")])
+    assert "n1: is refused by n3: <no-tls>" in text and "n3: is refused by n2: <closed>" in text
+
+
+def test_last_refusal_explains_a_stopped_node():
+    text = advice(views(3, down="n3"), [failure("n3", "n1", "other-disk", seconds_ago=600)])
+    assert "n3: was last refused by n1: <other-disk>" in text and "port" not in text
+
+
+def test_tunnel_that_closes_connections_to_a_stopped_node_is_no_refusal():
+    assert "refused" not in advice(views(3, down="n3"), mutual("closed"))
+
+
+def test_doctor_advises_about_ports_only_if_no_connection_is_made():
+    responses = views(3, cut_off="n3")
+    assert "Open" not in advice(responses)
+    text = advice(responses, [failure("n1", "n3", "no-connection"), failure("n3", "n1", "other-disk", 600)])
+    assert "n1: cannot connect to n3" in text and "Open the raft port of n3 to n1" in text
+    assert "refused" not in text
+
+
+def test_own_reason_of_a_silent_node_replaces_advice_about_its_links():
+    text = advice(views(3, cut_off="n3"), n3="this node is installing a snapshot")
+    assert text.startswith("n3: is not ready: this node is installing a snapshot")
+    assert "n1" not in text
+
+
+def test_learner_that_fetches_the_state_is_neither_cut_off_nor_to_be_started():
+    responses, reason = views(3, learners="n3", cut_off="n3", admin=True), "this node is fetching"
+    assert verdict(responses, [own_verdict("n3", not_ready=reason)]).summary.endswith("; n3 is not ready")
+    assert "Start" not in advice(responses, n3=reason)

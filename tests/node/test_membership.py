@@ -100,6 +100,7 @@ def test_bootstrap_waits_until_all_members_have_connected() -> None:
     table.crash("n3")
     assert not table.run(5.0, lambda: table.leader() is not None)
     assert table.core("n1").bootstrap_check.awaits() == ["n3"]
+    assert table.core("n1").bootstrap_check.why_waiting().endswith("a new one: n3 is unreachable")
     table.restart("n3")
     assert table.run(3.0, lambda: table.leader() is not None)
 

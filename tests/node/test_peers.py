@@ -32,7 +32,7 @@ from deskraft.node.transport.handshake import (
     UnauthenticatedPeerError,
 )
 from deskraft.node.transport.mesh import MAX_UNAUTHENTICATED
-from scripts.tools.members.mesh import LINES, WELCOME, Net, hello_bytes, read_until_closed, until
+from scripts.tools.members.mesh import LINES, STRANGER, WELCOME, Net, hello_bytes, read_until_closed, until
 
 
 @pytest.fixture
@@ -72,8 +72,22 @@ async def test_peer_with_wrong_secret_or_cluster_cannot_connect(
     assert not other.up
     assert not one.accepted
     assert not other.greeted
+    await until(lambda: ("n2", "n1", "closed") in other.failures())
     assert not one.received
     assert not other.received
+
+
+async def test_both_ends_report_a_refusal_until_they_are_linked(net: Net) -> None:
+    one = await net.end("n1")
+    await until(lambda: ("n1", "n2", "no-connection") in one.failures())
+    one.refuses["n2"] = STRANGER
+    two = await net.end("n2")
+    await until(lambda: ("n2", "n1", "not-a-member") in one.failures() & two.failures())
+    one.refuses.clear()
+    await until(lambda: "n1" in two.up and one.accepted and two.accepted)
+    await two.close()
+    await until(lambda: not one.up)
+    assert ("n2", "n1", "not-a-member") not in one.failures()
 
 
 @pytest.mark.system

@@ -107,6 +107,7 @@ async def test_plaintext_peer_is_refused_when_tls_is_required(net: Net, office: 
     await until(lambda: one.mesh.refused >= 3)
     assert not one.up | two.up
     assert not one.accepted + two.accepted
+    await until(lambda: ("n2", "n1", "no-tls") in one.failures())
     reader, writer = await net.stranger()
     writer.write(b"GET / HTTP/1.1\r\n\r\n")
     assert await read_until_closed(reader) == b""
@@ -121,6 +122,7 @@ async def test_certificate_from_another_authority_is_refused(
     one = await net.end("n1", certificate=office.of("n1"))
     two = await net.end("n2", certificate=other.of("n2"))
     await until(lambda: caplog.text.count("its certificate is refused: ") == 2)
+    assert ("n2", "n1", "certificate") in one.failures()
     assert not one.up | two.up
     assert not one.accepted + two.accepted
 
@@ -135,6 +137,7 @@ async def test_certificate_for_another_host_is_refused(
     two = await net.end("n2", certificate=office.of("n2", host="10.9.9.9"))
     await until(lambda: "refused the node n2: its certificate is for another host" in caplog.text)
     await until(lambda: "IP address mismatch" in caplog.text)
+    assert ("n2", "n1", "other-host") in one.failures()
     assert not one.up | two.up
     assert not one.accepted
 

@@ -116,6 +116,17 @@ def whole_from(delivered: list[Message], name: str, offset_bytes: int) -> bool:
     return offset_bytes == CHUNKS * CHUNK_BYTES
 
 
+def test_progress_counts_the_arriving_chunk_and_ends_with_the_senders_link(pair: _Pair) -> None:
+    pair.lagging.present = {SENDER}
+    pair.publish(1_000)
+    assert pair.fetcher.progress(pair.lagging, lambda _: 0) == ""
+    pair.carry(2)
+    assert pair.fetcher.progress(pair.lagging, lambda _: 0).endswith("from n1: 33 % of 1.5 MiB")
+    assert "41 %" in pair.fetcher.progress(pair.lagging, lambda _: CHUNK_BYTES // 2)
+    pair.lagging.present.clear()
+    assert pair.fetcher.progress(pair.lagging, lambda _: 0) == ""
+
+
 def test_interrupted_transfer_resumes_despite_newer_snapshots(pair: _Pair) -> None:
     """The sender retains the file and offers it again, so a slow member does not restart with every new snapshot."""
     data = pair.publish(1_000)

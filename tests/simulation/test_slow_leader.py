@@ -43,6 +43,30 @@ def test_leader_stays_if_no_disk_is_clearly_faster(world):
     assert stays(world)
 
 
+@pytest.mark.parametrize(
+    ("sync_seconds", "round_trip_seconds", "is_other_slow", "leaves"),
+    [
+        (0.025, 0.09, True, False),
+        (SLOW, 0.09, True, False),
+        (SLOW, 0.02, True, False),  # A majority would still need one of the slow disks.
+        (SLOW, 0.002, True, True),
+        (SLOW, 0.02, False, True),
+        (SLOW, 0.09, False, False),
+    ],
+)
+def test_leader_hands_over_only_if_the_faster_disk_outweighs_the_distance(
+    world, sync_seconds, round_trip_seconds, is_other_slow, leaves
+):
+    """Each node with a fast disk is `round_trip_seconds` away from the others."""
+    slow_nodes = [world.leader, world.followers[0]] if is_other_slow else [world.leader]
+    for node in slow_nodes:
+        node.disk_seconds = sync_seconds
+    for ends, link in world.network.links.items():
+        if not set(ends) <= {node.node_id for node in slow_nodes}:
+            link.delay_seconds = round_trip_seconds / 2
+    assert stays(world) != leaves
+
+
 def test_leader_stays_after_a_burst(world):
     world.wait(10)
     world.leader.disk_seconds = SLOW

@@ -6,9 +6,12 @@ from functools import partial
 from itertools import combinations
 
 import pytest
+from msgspec.structs import replace
 
 from deskraft.node.health import monitor
-from deskraft.node.raft import disk_reserves
+from deskraft.node.raft import disk_reserves, leader_losses
+from deskraft.node.raft.membership import Change
+from deskraft.node.raft.program import Program
 from deskraft.wire.survey import Survey
 from scripts.tools.simulator.monitored import MonitoredWorld
 from scripts.tools.simulator.settings import Settings
@@ -68,8 +71,8 @@ FAULTS = {
     "one-link-in": (partial(cut, one_peer=True, outbound=False), "degraded", 1),
     "one-link-out": (partial(cut, one_peer=True, inbound=False), "degraded", 1),
     "slow-links": (throttle, "healthy", 0),
-    "barely-usable-link": (partial(distance, round_trip_seconds=0.1), "healthy", 0),
-    "far-link": (partial(distance, round_trip_seconds=0.3), "degraded", 1),
+    "barely-usable-link": (partial(distance, round_trip_seconds=0.5), "healthy", 0),
+    "far-link": (partial(distance, round_trip_seconds=0.9), "degraded", 1),
     "clock-ahead": (setting("skew_ms", 3 * 3_600_000), "degraded", 0),
     "clock-behind": (setting("skew_ms", -3 * 3_600_000), "degraded", 0),
     "slow-disk": (setting("disk_seconds", 0.15), "healthy", 0),
@@ -129,6 +132,8 @@ def test_others_book_after_any_loss_that_the_verdict_allows(fault, members, vict
 @pytest.mark.system
 @pytest.mark.parametrize("fault", ["one-link", "far-link", "deaf", "low-disk", "unusable-disk"])
 def test_verdict_that_only_counts_running_nodes_is_caught(fault, monkeypatch):
+    # An election still succeeds now and then on the usual far link. On this one, every pre-vote expires.
+    monkeypatch.setitem(FAULTS, "far-link", (partial(distance, round_trip_seconds=1.2), "degraded", 1))
     monkeypatch.setattr(Survey, "may_fail", lambda survey, **_: len(survey.statuses) - survey.majority)
     assert any(fatal_losses(fault, 3, 1, settled(fault, 3, 1).verdict().may_fail))
 
@@ -167,7 +172,7 @@ def test_slow_link_is_found_between_different_clocks_and_repair_shows_at_once():
     world = MonitoredWorld.founded(3)
     node = world.followers[0]
     node.skew_ms = 2_000
-    distance(world, node, round_trip_seconds=0.3)
+    distance(world, node, round_trip_seconds=0.6)
     world.wait(10)
     assert [problem.kind for problem in world.verdict().problems] == ["slow-link"] * 2
     distance(world, node, round_trip_seconds=0)
@@ -183,6 +188,91 @@ def test_busy_slow_disk_is_no_slow_link():
         assert world.book(world.leader)
         world.wait(0.08)
         assert world.verdict().state == "healthy"
+
+
+def spread(round_trip_seconds, sync_seconds):
+    """Return a settled cluster in which all links and all disks are equally slow."""
+    world = MonitoredWorld.founded(3)
+    for link in world.network.links.values():
+        link.delay_seconds = round_trip_seconds / 2
+    for node in world.running:
+        node.disk_seconds = sync_seconds
+    world.wait(SETTLE_SECONDS)
+    return world
+
+
+@pytest.mark.parametrize(
+    ("round_trip_seconds", "sync_seconds", "is_slow"),
+    [(0.3, 0.1, False), (0.4, 0.0, False), (0.0, 0.1, False), (0.4, 0.1, True), (0.0, 0.3, True)],
+)
+def test_link_and_disks_count_together(round_trip_seconds, sync_seconds, is_slow):
+    verdict = spread(round_trip_seconds, sync_seconds).verdict()
+    assert [problem.kind for problem in verdict.problems] == ["slow-link"] * 2 * is_slow
+    assert verdict.may_fail == (0 if is_slow else 1)
+
+
+@pytest.mark.system
+def test_busy_disks_at_the_corner_of_the_documented_range_are_no_slow_link():
+    world = spread(0.3, 0.1)
+
+    def keep_disks_busy():
+        for node in world.running:
+            node.pipeline._submit(node.core, b"", 0)
+            node.pipeline._resting_on = node.pipeline._submitted
+        world.at(0.05, keep_disks_busy)
+
+    keep_disks_busy()
+    for _ in range(20):
+        assert world.book(world.leader)
+        assert world.verdict().condition.slow_links == []
+
+
+@pytest.mark.parametrize(("round_trip_seconds", "state"), [(0.1, "healthy"), (0.13, "degraded")])
+def test_old_limit_holds_while_a_voter_runs_0_9_0(round_trip_seconds, state):
+    world = spread(round_trip_seconds, 0.02)
+    old = world.leader
+    old.core.program = Program("0.9.0", 1, ("",) * 9)
+    for node in world.followers:
+        introductions = node.core.introductions
+        introductions[old.node_id] = replace(introductions[old.node_id], program=old.core.program)
+    world.wait(5)
+    assert {node.verdict().state for node in world.running} == {state}
+
+
+@pytest.mark.system
+def test_cluster_that_keeps_losing_its_leader_is_degraded_for_a_minute():
+    world = MonitoredWorld.founded(3)
+    for _ in range(3):
+        assert world.verdict().state == "healthy"
+        world.leader.paused_until = world.now + 1.5
+        world.wait(3)
+    summary = "Degraded: 3 of 3 nodes; none may fail; the leader was lost 3 times in the last minute"
+    assert {node.verdict().summary for node in world.running} == {summary}
+    world.wait(leader_losses.WINDOW_SECONDS)
+    assert world.verdict().state == "healthy"
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(("round_trip_seconds", "sync_seconds"), [(0.0, 0.0), (0.3, 0.1)])
+def test_hand_overs_are_no_losses_of_the_leader(round_trip_seconds, sync_seconds):
+    world = spread(round_trip_seconds, sync_seconds)
+    for _ in range(4):
+        leader = world.leader
+        leader.core.change(1, Change("transfer", world.followers[0].node_id))
+        world.wait(4)
+        assert world.leader is not leader
+    assert world.verdict().state == "healthy"
+
+
+@pytest.mark.parametrize(("terms", "losses"), [(4, 1), (32, 6)])
+def test_terms_without_a_leader_count_only_if_they_go_on(terms, losses):
+    now = 0.0
+    observed = leader_losses.LeaderLosses(1, lambda: now)
+    observed.observe(1, has_leader=True, is_orderly=False)
+    for term in range(2, 2 + terms):
+        now += 1.0
+        observed.observe(term, has_leader=False, is_orderly=False)
+    assert observed.recent() == losses
 
 
 def test_node_that_sends_no_report_is_healthy():

@@ -222,14 +222,16 @@ async def _change(context: RequestContext, user: User, body: Body, change: Chang
 
     async def carry_out(target: RecordedTarget) -> ChangeView:
         pinned_change = msgspec.structs.replace(change, disk=target.disk)
-        try:
-            with _audited(user, change.kind, change.member_id):
+        with _audited(user, change.kind, change.member_id):
+            try:
                 result = await replica.change_members(pinned_change, context.remaining_seconds())
-        except ApiError as refusal:
-            if change.kind == "remove" and refusal.code == "unknown-member" and target.known:
+            except ChangeRefusedError as refusal:
+                if not (change.kind == "remove" and refusal.code == "unknown-member" and target.known):
+                    raise
                 # The member existed at the first attempt of this request and has since been removed.
-                return ChangeView(replica.status().configuration_index, True)
-            raise
+                index = replica.status().configuration_index
+                _note(user, change.kind, change.member_id, "ok", index)
+                return ChangeView(index, True)
         changed = result.index > target.entry
         _note(user, change.kind, change.member_id, "ok" if changed else "so-already", result.index)
         context.index = max(result.index, replica.applied_index)

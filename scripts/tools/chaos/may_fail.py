@@ -21,6 +21,7 @@ from pathlib import Path
 from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_verdicts, verdict
 from deskraft.client.models import Verdict
+from deskraft.node.raft.leader_losses import WINDOW_SECONDS
 from scripts.tools.chaos.faults import Field, Kind, stage_for
 from scripts.tools.chaos.faults.lasting import LASTING
 from scripts.tools.chaos.faults.stage import FaultSetupError, keep_mounts_to_ourselves
@@ -127,6 +128,7 @@ async def _try_each_node(at: Field, user: Raw) -> list[Verdict]:
 async def _verdict(cluster: ProcessCluster) -> Verdict:
     """Return the verdict of `deskraft cluster status` without a log-in; the boldest one, if the fault comes and goes."""
     verdicts: list[Verdict] = []
+    await _until_kills_no_longer_count(cluster)
     until = time.monotonic() + WATCH_SECONDS
     async with Client(cluster.urls) as client:
         while not verdicts or time.monotonic() < until:
@@ -134,6 +136,16 @@ async def _verdict(cluster: ProcessCluster) -> Verdict:
             verdicts.append(verdict(views, await ask_verdicts(client, views)))
             await asyncio.sleep(WATCH_SECONDS / 10)
     return max(verdicts, key=lambda view: view.may_fail)
+
+
+async def _until_kills_no_longer_count(cluster: ProcessCluster) -> None:
+    """Wait while the verdict counts the leaders that this check has killed, because it would allow no further kill."""
+    until = time.monotonic() + WINDOW_SECONDS
+    async with Client(cluster.urls) as client:
+        while time.monotonic() < until:
+            if not any(view.leader_losses for view in await ask_verdicts(client, await ask_all(client))):
+                return
+            await asyncio.sleep(WATCH_SECONDS)
 
 
 def main() -> None:

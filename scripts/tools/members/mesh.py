@@ -103,6 +103,10 @@ class End:
             self.mesh.flush()
             await asyncio.sleep(0.1)
 
+    def failures(self) -> set[tuple[str, str, str]]:
+        """Return the reported link failures as (node id, peer id, kind)."""
+        return {(failure.node_id, failure.peer_id, failure.kind) for failure in self.mesh.link_failures()}
+
     def send(self, peer_id: str, *payloads: bytes) -> None:
         for payload in payloads:
             self.mesh.send(peer_id, payload)

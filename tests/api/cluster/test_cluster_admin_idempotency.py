@@ -117,6 +117,21 @@ async def test_membership_change_retried_after_unknown_outcome_succeeds_without_
     assert await read_response(await node.client.request(method, path, json=body, headers=headers)) == again
 
 
+async def test_retried_removal_is_logged_as_done(node: Node, caplog) -> None:
+    admin = await node.admin()
+    headers = {"Authorization": f"Bearer {admin}", "Idempotency-Key": "k"}
+    undo = lose_the_end(node)
+    await expect_problem(
+        await node.client.delete(f"{CLUSTER_MEMBERS}/n3", headers=headers), 503, "outcome-unknown"
+    )
+    undo()
+    caplog.clear()
+    with caplog.at_level("INFO", "deskraft.audit"):
+        await node.client.delete(f"{CLUSTER_MEMBERS}/n3", headers=headers)
+    assert "change=remove member=n3 by=admin outcome=ok" in caplog.text
+    assert "unknown-member" not in caplog.text
+
+
 async def test_retried_disk_replacement_does_not_discard_new_disk(node: Node) -> None:
     """A replace request targets the member's disk at the time of the first attempt, even if it is retried after a new disk has joined."""
     admin = await node.admin()

@@ -141,6 +141,12 @@ async def test_join_fails_if_cluster_is_unreachable_or_not_bootstrapped(
     assert (code, "has not been bootstrapped yet" in text) == (EXIT_FAILED, True)
 
 
+async def test_join_passes_on_the_reason_of_a_node_that_is_starting(join: Join) -> None:
+    async with fake_node() as node:
+        node.on("GET /api/v1/cluster", problem(503, "unavailable", detail="it is reading its data"))
+        assert "it is reading its data" in (await refused(replace(join, servers=(node.url,))))[1]
+
+
 async def test_join_with_existing_data_directory_contacts_no_server(join: Join) -> None:
     """The data directory stores the configuration from the first join, so the server may be unreachable."""
     seats = (MemberEntry("n1", "h1:1", "h1:2", voter=True), MemberEntry("n4", RAFT, API, voter=False))

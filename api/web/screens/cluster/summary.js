@@ -30,6 +30,8 @@ export function verdictText(verdict) {
   // Only administrators see which disks are low.
   if (verdict.condition?.low_disks && !kinds.has("disk-low"))
     sentences.push(translate("cluster.lowDisks", { number: verdict.condition.low_disks }));
+  if (verdict.leader_losses)
+    sentences.push(translate("cluster.leaderLosses", { number: verdict.leader_losses }));
   if (verdict.time_ahead_seconds)
     sentences.push(translate("cluster.timeAhead", { gap: durationName(verdict.time_ahead_seconds) }));
   return [...sentences, toleranceText(verdict)].join(" ");

@@ -40,6 +40,15 @@ class Report(NamedTuple):
         """The verdict without regard to which nodes this command can reach."""
         return verdict_of(render.statuses(self.views), self.own_verdicts, asked_all=False)
 
+    def reasons(self) -> list[str]:
+        """Return why nodes are refused by their peers, or are not ready in their own words."""
+        statuses = render.statuses(self.views)
+        if not statuses:
+            return []
+        survey = Survey(statuses, self.own_verdicts)
+        refused = [f"{refusal.node_id} {survey.refusal_text(refusal)}" for refusal in survey.refusals]
+        return refused + [f"{node_id} is not ready: {reason}" for node_id, reason in survey.not_ready.items()]
+
     def as_json(self) -> dict[str, object]:
         """Return the document that `--json` prints."""
         warnings = render.warnings(self.views)
@@ -53,6 +62,7 @@ class Report(NamedTuple):
         return {
             "nodes": one_per_node(self.views),
             "warnings": warnings,
+            "reasons": self.reasons(),
             **msgspec.structs.asdict(self.verdict),
             "cluster_says": self.inside_verdict.summary,
         }
@@ -62,6 +72,7 @@ class Report(NamedTuple):
         outsiders = strays(self.views)
         nodes = [view for view in self.views if view not in outsiders]
         notes = [Text(failure, style="dim") for failure in render.failures(nodes)]
+        notes += map(Text, self.reasons())
         notes += [Text(f"WARNING: {warning}", style="bold red") for warning in render.warnings(nodes)]
         unseen = []
         if statuses := render.statuses(nodes):
@@ -86,7 +97,8 @@ class Report(NamedTuple):
             return TIME_AHEAD_REMEDY
         if self.inside_verdict.state == "healthy":
             return "What to do: open the nodes' API ports to this machine, or run the command on a node"
-        if self.verdict.state == "degraded" and not (self.verdict.problems or survey.low_disks):
+        has_faults = self.verdict.problems or survey.low_disks or survey.leader_losses
+        if self.verdict.state == "degraded" and not has_faults:
             return spare_advice(survey)
         return f"What to do: deskraft cluster doctor{context.server_option()}"
 

@@ -17,7 +17,9 @@ if TYPE_CHECKING:
 
 def verdict(views: Sequence[NodeView], own_verdicts: Sequence[Verdict] = ()) -> Verdict:
     """Summarise the nodes' responses."""
-    return verdict_of(statuses(views), own_verdicts)
+    members = [member for status in statuses(views) for member in status.members]
+    starting = [node_at(view.server, members) or "" for view in views if view.is_starting]
+    return verdict_of(statuses(views), own_verdicts, starting=starting)
 
 
 async def ask_all(client: Client) -> list[NodeView]:

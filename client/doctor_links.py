@@ -1,0 +1,71 @@
+"""The doctor's checks of the links between nodes. Each yields (node id, problem, fix)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from deskraft.wire.refusals import CURRENT_SECONDS, NO_CONNECTION
+from deskraft.wire.survey import Survey
+
+_REPLACE = "deskraft cluster replace {id}"
+_CERTIFICATE = "Give {id} a valid certificate for its host, from the other nodes' CA (docs/operating/install.md#who-is-refused)"
+_RELEASE = "Install the other nodes' release on {id}, and start it"
+_REFUSAL_FIXES = {
+    "other-founding": (
+        f"To return {{id}} to the cluster: stop it, move its data directory away, run {_REPLACE}, and start it. "
+        "To go back to a backup, restore all nodes together. After deskraft migrate, see its --help"
+    ),
+    "other-disk": f"Start {{id}} with its own data directory. If that is lost, run {_REPLACE}, and start it with an empty one",
+    "not-a-member": "Wait until those nodes have caught up: they lack the entry that added {id}",
+    "other-host": _CERTIFICATE,
+    "certificate": _CERTIFICATE,
+    "other-rules": _RELEASE,
+    "other-version": _RELEASE,
+    "no-tls": "Give every node the same peer_tls settings (docs/operating/install.md#enabling-tls)",
+    "closed": "Compare these on the machines. The logs of the refusing nodes have the cause, at `unauthenticated connections`",
+}
+
+
+def refused_nodes(survey: Survey) -> Iterator[tuple[str, str, str]]:
+    """Yield the nodes that their peers refuse."""
+    for refusal in survey.refusals:
+        fix = _REFUSAL_FIXES.get(refusal.kind, "Read the log of {id}")
+        yield refusal.node_id, survey.refusal_text(refusal), fix.format(id=refusal.node_id)
+
+
+def missing_links(survey: Survey) -> Iterator[tuple[str, str, str]]:
+    """Yield the missing links between running nodes that no refusal explains."""
+    refused = {frozenset((refusal.node_id, peer_id)) for refusal in survey.refusals for peer_id in refusal.by}
+    for node_id, status in survey.statuses.items():
+        for member in status.members:
+            is_missing = not member.reachable and member.id in survey.statuses
+            if is_missing and frozenset((node_id, member.id)) not in refused:
+                yield from _unheard(survey, node_id, member.id)
+    for one, other in sorted(map(sorted, survey.broken_links - refused)):
+        if not survey.statuses.keys() >= {one, other}:
+            fix = "Open the raft ports between the two machines, in both directions"
+            yield one, f"has no working link to {other}", fix
+
+
+def _unheard(survey: Survey, receiver_id: str, sender_id: str) -> Iterator[tuple[str, str, str]]:
+    """Explain why one node receives nothing from another, although both answer this client."""
+    addresses = {member.id: member.raft for member in survey.statuses[receiver_id].members}
+    condition = survey.conditions.get(sender_id)
+    if condition is None or condition.link_failures is None:  # A node up to 0.9.0 gives no reason.
+        fix = f"Open {addresses[sender_id]} between the two machines, in both directions. The log of {receiver_id} has the error"
+        yield receiver_id, f"cannot reach {sender_id}, which answers this client", fix
+        return
+    for failure in condition.link_failures:
+        is_current = failure.peer_id == receiver_id and failure.seconds_ago < CURRENT_SECONDS
+        if is_current and failure.kind == NO_CONNECTION:
+            fix = f"Open the raft port of {receiver_id} to {sender_id}. The log of {sender_id} has the address that it dials"
+            yield (
+                sender_id,
+                f"cannot connect to {receiver_id}, which answers this client: {failure.reason}",
+                fix,
+            )
+            return
+    # A node that fetches or installs the state is silent for a while, and says so itself.
+    if not survey.not_ready.keys() & {receiver_id, sender_id}:
+        fix = "Look for lost packets or a stalled tunnel between the two machines, and read the logs of both"
+        yield receiver_id, f"receives nothing from {sender_id}, which answers this client", fix
