@@ -83,8 +83,8 @@ def test_pre_vote_requires_up_to_date_log_and_later_term() -> None:
         assert answer == m.PreVoteAnswer(term, 5, granted)
 
 
-def test_stale_or_duplicate_pre_vote_grants_do_not_count() -> None:
-    """Grants from an earlier pre-vote round, or a grant delivered twice, do not start a campaign."""
+def test_unrequested_or_duplicate_pre_vote_grants_do_not_count() -> None:
+    """Grants for a round that the member never began, or a grant delivered twice, do not start a campaign."""
     table = Table(5)
     node = table.nodes["n1"]
     for _ in range(300):
