@@ -15,6 +15,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.bootstrap import BootstrapCheck
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.disk_reserves import Reserves
+from deskraft.node.raft.election import Elections
 from deskraft.node.raft.guards import Guard
 from deskraft.node.raft.log import Entry, RaftLog
 from deskraft.node.raft.read_index import PendingReads
@@ -347,6 +348,30 @@ def any_pair_commits(node: SimNode) -> None:
 def rows_not_compared(node: SimNode) -> None:
     """Plant a defect: members skip the consistency check that compares their full states."""
     core_of(node).consistency._freeze = lambda index: None  # type: ignore[method-assign]  # plants the defect
+
+
+# Elections among distant members.
+
+
+def late_pre_votes_ignored(patch: pytest.MonkeyPatch) -> None:
+    """Plant a defect: each round of pre-votes discards the answers to all earlier rounds, as in 0.9.0."""
+    tick = Elections.tick
+
+    def tick_and_discard(self: Elections, now: float) -> None:
+        tick(self, now)
+        self._asked_at = {number: at for number, at in self._asked_at.items() if number == self._round}
+
+    patch.setattr(Elections, "tick", tick_and_discard)
+
+
+def yields_forever(patch: pytest.MonkeyPatch) -> None:
+    """Plant a defect: every request of a higher-ranked candidate withdraws the member's pre-vote, even if that rival cannot win."""
+    patch.setattr(Elections, "_yield_to_rival", lambda self, _now: self._asked_at.clear())
+
+
+def steps_down_early(patch: pytest.MonkeyPatch) -> None:
+    """Plant a defect: a leader steps down after a silence that one lost packet can cause."""
+    patch.setattr("deskraft.node.raft.engine.LEADER_FALLBACK_SECONDS", 0.5)
 
 
 # Command handling (rows H7 and H8 of the planted-defects table).

@@ -101,6 +101,11 @@ def calm() -> Settings:
     return Settings(faults=("cut", "pause"), fault_seconds=12.0, calm_seconds=6.0)
 
 
+def regions() -> Settings:
+    """Return settings in which the members are far apart, and a minority stays broken."""
+    return replace(Settings.distant(3), faults=(), fault_seconds=2.0)
+
+
 def losses() -> Settings:
     """Return settings in which any number of members lose their disks and all members restart."""
     return Settings(faults=("crash", "isolate"), fault_seconds=12.0, loses_disks=True)

@@ -69,6 +69,7 @@ class SimNode(VirtualMember):
         self._turned_at = -TICK_SECONDS
         self.clock_set_at = 0.0  # When the member's clock skew was last reset to zero.
         self.slow_until = 0.0
+        self.disk_seconds = 0.0  # Added to every disk call.
         self.low_at = float("-inf")  # The time of the member's last turn with low disk space.
         self.hangs = False  # All disk calls hang until the member restarts.
         self.loses_calls = False  # Only disk calls outside the WAL thread hang.
@@ -266,7 +267,8 @@ class SimNode(VirtualMember):
 
     def _call_seconds(self) -> float:
         slow = self._timeline.now < self.slow_until
-        return self.world.rng.uniform(0.05, 0.6) if slow else self.world.rng.uniform(0.0001, 0.003)
+        bounds = (0.05, 0.6) if slow else (0.0001, 0.003)
+        return self.disk_seconds + self.world.rng.uniform(*bounds)
 
     def _call(
         self,

@@ -29,7 +29,6 @@ class MonitoredNode(DrivenNode):
 
     def __init__(self, world: World, node_id: str) -> None:
         super().__init__(world, node_id)
-        self.disk_seconds = 0.0  # Added to every disk call.
         self.lines: list[str] = []  # The log lines of the health checks.
         self._tokens = count(FIRST_REQUEST_ID)
 
@@ -41,9 +40,6 @@ class MonitoredNode(DrivenNode):
         self._read_at = float("-inf")
         self.health = HealthMonitor(self.pipeline, self._reads_work, self.lines.append)
         self._later(self.world.rng.uniform(0, CHECK_SECONDS), self._check)
-
-    def _call_seconds(self) -> float:
-        return super()._call_seconds() + self.disk_seconds
 
     def _work_journal(self) -> None:
         if not self._journal_busy:

@@ -42,6 +42,7 @@ HALF_OPEN_SECONDS = (
 )
 LINGER_SHARE = 0.5  # The probability that a broken connection still delivers its in-flight data.
 WHOLE_FRAMES = 4
+RETRANSMIT_SECONDS = 0.2  # Linux resends a lost packet after a round trip and at least this long.
 # Much smaller than the limit in `node.transport.connection`, so that sending a whole backlog at once overflows it.
 MAX_UNSENT_BYTES = 128 << 10
 # The ways in which a frame can be damaged on an open connection.
@@ -77,6 +78,7 @@ class Link:
         "incoming",
         "introduction",
         "last_arrival",
+        "loss",
         "outgoing",
         "slow_until",
         "tear",
@@ -88,6 +90,7 @@ class Link:
         self.introduction = Introduction("", "", "", 0, "")  # The sender's handshake introduction.
         self.cut_until = 0.0
         self.delay_seconds = 0.0  # The distance, which is added to the random delay.
+        self.loss = 0.0  # The fraction of messages that arrive only when resent, and hold up the later ones.
         self.frozen_until = 0.0
         self.slow_until = 0.0
         self.bytes_per_second = 0.0
@@ -265,7 +268,10 @@ class Network:
         delay = rng.uniform(
             *(USUAL_DELAY_SECONDS if rng.random() >= LONG_DELAY_SHARE else LONG_DELAY_SECONDS)
         )
-        arrival = max(now + link.delay_seconds + delay * self._delays, link.last_arrival, link.frozen_until)
+        arrival = now + link.delay_seconds + delay * self._delays
+        if link.loss and rng.random() < link.loss:
+            arrival += link.delay_seconds + self.links[b, a].delay_seconds + RETRANSMIT_SECONDS
+        arrival = max(arrival, link.last_arrival, link.frozen_until)
         if now < link.slow_until:
             arrival += len(payload) / link.bytes_per_second
         if connection.unread_bytes > MAX_UNSENT_BYTES:

@@ -19,6 +19,7 @@ The simulator's modules:
 - `life`: operators who change the membership;
 - `upgrades`: rolling upgrades and the cluster version raise; `last_release`: the last release's code as an oracle;
 - `loss`: the loss of any number of disks and a full restart, which ends some runs;
+- `outage`: distant members, of which a minority stays broken while the majority must work, in some runs;
 - `clients`: the basic workload;
 - `product` and `people`: a workload that uses all features, in some runs; `promises` checks it at the end;
 - `checker`: the invariants that are checked continuously;
@@ -50,6 +51,7 @@ from scripts.tools.simulator.nemesis.failpoints import Failpoints
 from scripts.tools.simulator.nemesis.faults import Injector
 from scripts.tools.simulator.nemesis.low_disk_space import Scarcity
 from scripts.tools.simulator.nemesis.membership import Life
+from scripts.tools.simulator.nemesis.outage import Outage
 from scripts.tools.simulator.nemesis.plan import Fault, make_plan
 from scripts.tools.simulator.nemesis.upgrades import Upgrades
 from scripts.tools.simulator.network import Network
@@ -168,6 +170,8 @@ class World:
         self.calm = False
         for node_id in self.initial_ids:
             self.add_member(node_id)
+        distance = self.settings.distance
+        self.outage = None if distance is None else Outage(self, distance)
         if recorder is not None:
             recorder.begins(self)
 
@@ -233,6 +237,8 @@ class World:
         purges = SHORT_RETENTION if self.settings.short_retention else {}
         archives = ARCHIVES_SOON if self.settings.archives else {}
         pace = RESTS_SOON if self.settings.driven else SPEAKS_SELDOM
+        if self.outage is not None:
+            pace = {}  # Liveness depends on the production intervals.
         budget = TINY_BUDGET if self.settings.defers else {}
         limits = {**COMPARED_OFTEN, **pace, **purges, **archives, **budget, **self.settings.small_limits}
         limits |= AWAITS_ABSENT if self.settings.awaits_absent else {}
@@ -264,6 +270,10 @@ class World:
             return
         self.timeline.run_until(self.settings.fault_seconds)
         self.end_faults()
+        if self.outage is not None:
+            self.outage.run()
+            self.witness.check()
+            return
         self.life.finish()
         self.bad_memory.attend()
         end = self.settings.fault_seconds + self.settings.calm_seconds

@@ -68,6 +68,7 @@ class Operation:
     origin: Origin | None = None
     scope: str = ""  # The scope of the idempotency key.
     in_doubt: bool = False  # True once an attempt has had an unknown outcome.
+    via: str = ""  # The member that gets every attempt; "" picks a random member each time.
 
 
 def preparations(settings: Settings, now: float) -> Iterator[Operation]:
@@ -94,6 +95,7 @@ class Clients:
         self.operations: list[Operation] = []
         self._acknowledged: deque[Operation] = deque(maxlen=MUST_SEE)
         self.reads_checked = 0
+        self.prepared = False  # True once every user has logged in.
         self._next_id = 0
         self._users = users_of(world.settings)
 
@@ -110,6 +112,7 @@ class Clients:
     def _prepare(self, left: Iterator[Operation]) -> None:
         operation = next(left, None)
         if operation is None:
+            self.prepared = True
             self._operate()
         else:
             self.begin(operation, "x", "", lambda: self._prepare(left))
@@ -152,7 +155,7 @@ class Clients:
             return  # All disks were lost, so the cluster that this request was for no longer exists.
         operation.attempts += 1
         again = self._rng.uniform(0.05, 0.5)
-        node = self._some_node()
+        node = world.nodes[operation.via] if operation.via else self._some_node()
 
         def retry() -> None:
             self._attempt(operation, scope, session_id, then)
@@ -198,7 +201,7 @@ class Clients:
                 then()
 
         node.results[request_id] = result
-        if not node.core.execute(request_id, envelope, 1.0):
+        if not node.core.execute(request_id, envelope, world.settings.request_seconds):
             world.at(again, retry)
             return
         world.at(0.0, node.turn)
@@ -258,27 +261,36 @@ class Clients:
         if roll < READ_SHARE:
             self._read()
             return
-        number = len(self.operations)
         booked = [op for op in self._acknowledged if op.kind == "book"]
         if roll < READ_SHARE + CANCEL_SHARE and booked:
             target = rng.choice(booked)
             assert target.outcome is not None and isinstance(target.outcome.result, Booking)
             cancel = CancelBooking(target.outcome.result.id)
-            operation = Operation(f"k{number}", "cancel", cancel, world.now, target.cell, target.seat)
-            operation.user = target.user
+            key = f"k{len(self.operations)}"
+            operation = Operation(
+                key, "cancel", cancel, world.now, target.cell, target.seat, user=target.user
+            )
+            self.begin(operation, operation.user, f"s-{operation.user}")
         else:
-            cell = FIRST_DAY + 12 * rng.randrange(DAY_CELLS)
-            seat = f"A{rng.randrange(world.settings.seats)}"
-            revision = self.revision()
-            if revision is None:
-                return
-            # Simulate a node that resolves the local day with different time zone data.
-            shift = rng.choice(world.settings.zone_shifts)
-            grid = DayGrid(revision, 12, ((FIRST_DAY + shift, DAY_CELLS),))
-            command = BookSeat(f"b{number}", "hq", seat, cell + shift, 1, grid)
-            operation = Operation(f"k{number}", "book", command, world.now, cell, seat)
-            operation.user = rng.choice(self._users)
-        self.begin(operation, operation.user, f"s-{operation.user}")
+            self.book()
+
+    def book(self, via: str = "") -> Operation | None:
+        """Start a booking of a random slot, through the member `via` if given. Return None if no running member has the space."""
+        world, rng = self._world, self._rng
+        number = len(self.operations)
+        cell = FIRST_DAY + 12 * rng.randrange(DAY_CELLS)
+        seat = f"A{rng.randrange(world.settings.seats)}"
+        revision = self.revision()
+        if revision is None:
+            return None
+        # Simulate a node that resolves the local day with different time zone data.
+        shift = rng.choice(world.settings.zone_shifts)
+        grid = DayGrid(revision, 12, ((FIRST_DAY + shift, DAY_CELLS),))
+        command = BookSeat(f"b{number}", "hq", seat, cell + shift, 1, grid)
+        user = rng.choice(self._users)
+        operation = Operation(f"k{number}", "book", command, world.now, cell, seat, user=user, via=via)
+        self.begin(operation, user, f"s-{user}")
+        return operation
 
     def revision(self) -> str | None:
         """Return the revision of the space "hq" on any running member, or None if no member has the space yet."""
