@@ -5,8 +5,11 @@ from __future__ import annotations
 import asyncio
 import time
 
-from scripts.tools.chaos.faults.fault_context import Field
+from scripts.tools.chaos.faults.fault_context import ABUSES, Field, Struck
 from scripts.tools.chaos.proxy_network import Weather
+from scripts.tools.cluster.cluster import NodeProcess
+
+RECONNECTED_SECONDS = 5.0  # Time allowed for a node to catch up after the last reset of its links.
 
 
 async def isolate(at: Field, seconds: float) -> None:
@@ -87,11 +90,25 @@ async def break_connections(at: Field, seconds: float) -> None:
     node = at.victim()
     wires = at.network.among(lambda one, other: node.id in (one, other))
     until = time.monotonic() + seconds
-    with at.striking("reconnect", node.id, down=False):
+    with at.striking("reconnect", node.id, down=False) as struck:
         while time.monotonic() < until:
             for wire in wires:
                 wire.break_connections()
             await asyncio.sleep(at.rng.uniform(0.05, 0.5))
+        await _wait_until_caught_up(at, node, struck)
+
+
+async def _wait_until_caught_up(at: Field, node: NodeProcess, struck: Struck) -> None:
+    """Wait until the node is ready. Raise TimeoutError if that takes too long, unless another fault may be the cause."""
+    began = time.monotonic()
+    try:
+        await at.cluster.wait_until_ready([node], RECONNECTED_SECONDS)
+    except RuntimeError:
+        pass  # The node has exited. The run reports that, unless another fault has stopped the node.
+    except TimeoutError:
+        others = [fault for fault in at.struck if fault is not struck and fault.kind not in ABUSES]
+        if all(0 < fault.ended < began for fault in others):
+            raise
 
 
 async def drop_clients(at: Field, seconds: float) -> None:
