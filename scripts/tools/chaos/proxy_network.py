@@ -24,8 +24,11 @@ from scripts.tools.ports import free_ports
 from scripts.tools.servers.names import Names, name_of
 
 CHUNK_BYTES = 1 << 14
+CHUNKS_IN_FLIGHT = 64  # A proxy reads this far ahead, so that the delays of successive chunks overlap.
 LATE_SECONDS = 0.05  # A throttled proxy makes up for at most this much of its own scheduling delay.
 API = "api"  # The sender name of a wire that carries client traffic to a member's API.
+
+_Chunks = asyncio.Queue[tuple[float, bytes | OSError]]  # What a proxy has read, and when to deliver it.
 
 
 @dataclass
@@ -136,15 +139,25 @@ class ProxiedWire:
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
 
-    async def _carry(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
-        clock, pace = asyncio.get_running_loop().time, Pace()
+    async def _read_ahead(self, source: asyncio.StreamReader, chunks: _Chunks) -> None:
+        clock = asyncio.get_running_loop().time
+        data: bytes | OSError = b""
         try:
             while data := await source.read(CHUNK_BYTES):
+                await chunks.put((clock() + self.weather.delay_seconds, data))
+        except OSError as error:
+            data = error
+        await chunks.put((clock() + self.weather.delay_seconds, data))
+
+    async def _carry(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
+        clock, pace = asyncio.get_running_loop().time, Pace()
+        chunks: _Chunks = asyncio.Queue(CHUNKS_IN_FLIGHT)
+        reading = asyncio.create_task(self._read_ahead(source, chunks))
+        try:
+            while data := await _next_due(chunks):
                 if sink in self._forgotten:
                     continue
                 weather = self.weather
-                if weather.delay_seconds:
-                    await asyncio.sleep(weather.delay_seconds)
                 if weather.bytes_per_second:
                     await asyncio.sleep(pace.pause_seconds(len(data), weather.bytes_per_second, clock()))
                 await self._whole.wait()
@@ -156,9 +169,20 @@ class ProxiedWire:
             if sink not in self._forgotten:
                 sink.transport.abort()  # Propagate the reset to the other side.
         finally:
+            reading.cancel()
             if sink not in self._forgotten:
                 sink.close()
                 self._writers.discard(sink)
+
+
+async def _next_due(chunks: _Chunks) -> bytes:
+    """Return the next chunk once its delay has passed, or b"" at the end. Raise OSError if the connection was reset."""
+    due, data = await chunks.get()
+    if (seconds := due - asyncio.get_running_loop().time()) > 0:
+        await asyncio.sleep(seconds)
+    if isinstance(data, OSError):
+        raise data
+    return data
 
 
 class Network:

@@ -30,6 +30,8 @@ _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
 SHOWN = {  # Maps each case of `targets` to its label in the documentation and the measurement shown there.
     "kill": ("The leader is killed", "first write"),
     "minority": ("A minority is killed, with the leader", "first write"),
+    "distant-150": ("The same, with nodes 150 ms apart and unequal logs", "first write"),
+    "distant-300": ("The same, 300 ms apart", "first write"),
     "stop": ("The leader hangs", "first write"),
     "cut": ("The leader is cut off", "first write"),
     "restart": ("A node restarts", "longest call"),
@@ -151,7 +153,8 @@ def _targets() -> str:
     ]
     for name, (event, what) in SHOWN.items():
         cells = [_spread(result["rows"].get(name), what) for result in results]
-        lines.append(f"| {event} | {what} | {' | '.join(cells)} |")
+        if any(cells):
+            lines.append(f"| {event} | {what} | {' | '.join(cells)} |")
     planned = [
         row for result in results for name, row in result["rows"].items() if targets.CASES[name].gentle
     ]

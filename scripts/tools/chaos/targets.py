@@ -6,6 +6,8 @@ and measures the time from the fault to the response:
 
 - *First write* ends when any surviving node acknowledges, and *on every node* when the last one responds. Reads use the read
   index protocol, also on followers.
+- In the *distant* cases, proxies put the same round trip between every two nodes. The leader is killed with as many others as
+  may fail, and its last write has missed one of the survivors.
 - During planned operations (a restart or a leadership transfer) no call may fail. *Longest call* is the slowest client library
   call in that period, and *longest silence* is the longest interval in which no call completed.
 
@@ -25,6 +27,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -41,9 +44,12 @@ from scripts.tools.chaos.probes import (
     bench,
     crowd,
 )
+from scripts.tools.chaos.proxy_network import Weather
+from scripts.tools.cluster.cluster import NodeProcess
 from scripts.tools.simulator.record import release_name
 
 AFTER_SECONDS = 0.5  # Keep measuring for this long after a restart or leadership transfer has finished.
+SETTLE_SECONDS = 1.0  # Distant links carry the load for this long before the leader is killed.
 CONNECTIONS = 60
 LOAD_SECONDS = 4.0
 MAX_BOOKINGS = MAX_KEYS_PER_SCOPE * 9 // 10  # One user makes them all, and each takes an idempotency key.
@@ -86,8 +92,29 @@ async def _kill(at: Bench) -> None:
 
 async def _kill_minority(at: Bench) -> None:
     """Kill the largest tolerable minority, including the leader, at once, and probe the survivors."""
-    leader = await at.calm()
-    victims = [leader, *at.others(leader)[: (len(at.cluster.nodes) - 1) // 2 - 1]]
+    await _kill_and_probe(at, _minority_with(at, await at.calm()))
+
+
+async def _kill_distant(at: Bench, round_trip_seconds: float) -> None:
+    """Kill the largest tolerable minority while the nodes are far apart, and one survivor's log is shorter than the others'."""
+    await at.calm()
+    network = at.network
+    assert network is not None
+    with network.under(Weather(delay_seconds=round_trip_seconds / 2), network.among(lambda *_: True)):
+        await asyncio.sleep(SETTLE_SECONDS)
+        leader = await at.cluster.wait_for_leader()
+        victims = _minority_with(at, leader)
+        lagging = at.rng.choice(at.others(*victims))
+        with network.held(network.between(leader.id, lagging.id)):
+            await at.probe(leader, time.monotonic(), write=True)
+            await _kill_and_probe(at, victims)
+
+
+def _minority_with(at: Bench, leader: NodeProcess) -> list[NodeProcess]:
+    return [leader, *at.others(leader)[: (len(at.cluster.nodes) - 1) // 2 - 1]]
+
+
+async def _kill_and_probe(at: Bench, victims: list[NodeProcess]) -> None:
     struck = time.monotonic()
     for node in victims:
         os.kill(node.pid, 9)
@@ -166,6 +193,12 @@ def _away(median_ms: float, max_ms: float) -> tuple[Bound, ...]:
     return (Bound("first write", median_ms, max_ms), Bound("read on every node", median_ms, max_ms))
 
 
+def _distant(round_trip_ms: int, target_ms: float) -> Case:
+    strike = partial(_kill_distant, round_trip_seconds=round_trip_ms / 1000)
+    title = f"SIGKILL of the leader, with survivors {round_trip_ms} ms apart"
+    return Case(title, 10, (Bound("first write", target_ms, target_ms),), strike, wires=True)
+
+
 CASES = {
     "kill": Case("SIGKILL of the leader", 50, _away(*FAST), _kill),
     "stop": Case("SIGSTOP of the leader", 20, _away(*SILENT), _stop),
@@ -173,6 +206,8 @@ CASES = {
     "restart": Case("rolling restart, each node", 6, (Bound("longest call", *PAUSE),), _restart, gentle=True),
     "transfer": Case("leadership transfer", 20, (Bound("longest call", *PAUSE),), _transfer, gentle=True),
     "minority": Case("SIGKILL of as many as may fail, the leader among them", 10, (), _kill_minority),
+    "distant-150": _distant(150, 2000.0),
+    "distant-300": _distant(300, 3000.0),
     "load": Case("a crowd of 60 connections", 1, (), _load, loaded=False),
 }
 
