@@ -21,9 +21,8 @@ NEVER_MS = 1 << 62  # The expiry time of passes that never expire.
 ELSEWHERE_EXPIRY = 0
 # The `account_number` of passes that stand for a payment outside Deskraft. No account has it.
 PAID_ELSEWHERE = 0
-NO_DATE = (
-    0  # In place of a date ordinal: the passes have no such limit. A lot without `valid_from` is a pack.
-)
+# In place of a date ordinal: the passes have no such limit. A lot without `valid_from` is a pack.
+NO_DATE = 0
 LAST_DATE = 3_652_059  # The date ordinal of 9999-12-31.
 
 
@@ -166,9 +165,8 @@ class PassAccount(Record, frozen=True):
     plan: MonthlyPlan | None = None
     advances: tuple[Advance, ...] = ()
     months: tuple[PlanMonth, ...] = ()
-    former_group: FormerGroup | None = (
-        None  # If set, the account has only advances, and its key is a `former_key`.
-    )
+    # If this is set, the account has only advances, and its key is a `former_key`.
+    former_group: FormerGroup | None = None
 
     @property
     def balance(self) -> int:
