@@ -18,7 +18,6 @@ from pathlib import Path
 from typing import Any
 
 from scripts.tools.chaos import targets
-from scripts.tools.release.evidence import published
 from scripts.tools.simulator import record as records
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
@@ -113,7 +112,6 @@ def draw(document: str) -> str:
         "simulated": lambda: simulation_summary(
             map(records.load, (records.PUBLISHED, records.PUBLISHED_LONG))
         ),
-        "attempts": published.describe_attempts,
     }
     return _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]()}\n{found[4]}", document)
 
@@ -132,10 +130,10 @@ def requirements_table(runs: Mapping[int, Run]) -> str:
         cells = [f"**{row['result']}**: {row['measured']}" for row in rows]
         lines.append(f"| {rows[0]['requirement']} | {rows[0]['condition']} | {' | '.join(cells)} |")
     where = "; ".join(dict.fromkeys(run["machine"] for run in runs.values()))
-    lag_ms = max(run["generator_lag_p99_ms"] for run in runs.values())
+    lags = [f"{run['generator_lag_p99_ms']:g} ms with {nodes} nodes" for nodes, run in runs.items()]
     lines += [
         "",
-        f"Measured on {where}. The times include the load generator's own delay, {lag_ms:g} ms at p99.",
+        f"Measured on {where}. The times include the load generator's own delay, at p99 {' and '.join(lags)}.",
     ]
     return "\n".join(lines)
 

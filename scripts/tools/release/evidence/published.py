@@ -15,7 +15,6 @@ class Measured(msgspec.Struct, omit_defaults=True):
     release: str
     command: str
     code: str  # The `product.digest` of the step's inputs when it ran.
-    attempts: int = 1  # This counts the release's earlier runs of the step that failed or missed a target.
     unaffected_code: str = ""  # The digest of later inputs, which `--unaffected` declared equivalent.
 
 
@@ -27,15 +26,3 @@ def load() -> dict[str, Measured]:
 def save(results: dict[str, Measured]) -> None:
     """Replace the stored origins."""
     FILE.write_bytes(msgspec.json.format(msgspec.json.encode(results), indent=1) + b"\n")
-
-
-def describe_attempts() -> str:
-    """Return the manual's sentence about the results that needed several attempts."""
-    repeated = [
-        f"`{name}` of {result.release} needed {result.attempts}"
-        for name, result in load().items()
-        if result.attempts > 1
-    ]
-    if not repeated:
-        return "No published result needed more than one attempt."
-    return f"Some published results needed several attempts: {'; '.join(repeated)}."

@@ -47,14 +47,13 @@ class Evidence(msgspec.Struct):
 
     def add(self, attempt: Attempt) -> None:
         """Store an attempt and publish its origin. A failure withdraws the step's earlier result."""
-        setbacks = sum(old.step == attempt.step and old.result != "passed" for old in self.attempts)
         self.attempts.append(attempt)
         FILE.write_bytes(msgspec.json.format(msgspec.json.encode(self), indent=1) + b"\n")
         results = published.load()
         if attempt.result == "failed":
             results.pop(attempt.step, None)
         else:
-            results[attempt.step] = Measured(self.version, attempt.command, attempt.code, setbacks + 1)
+            results[attempt.step] = Measured(self.version, attempt.command, attempt.code)
         published.save(results)
 
     def declare_unaffected(self, names: Collection[str]) -> None:
