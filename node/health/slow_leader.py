@@ -19,12 +19,10 @@ from deskraft.wire.verdict import SLOW_SYNC_SECONDS
 
 FASTER_FACTOR = 3  # A slow leader hands over only to a voter whose syncs are this many times as fast.
 FASTER_CHECKS = 10  # The successor must have been faster for this many checks, so that a burst moves nothing.
-GAIN_FACTOR = (
-    3  # A hand-over must save a write this many times the delay that the successor's longer links add.
-)
-SAME_SITE_SECONDS = (
-    0.005  # Links that add less than this to a request do not stand in the way of a hand-over.
-)
+# A hand-over must save a write this many times the delay that the successor's longer links add.
+GAIN_FACTOR = 3
+# Links that add less than this to a request do not stand in the way of a hand-over.
+SAME_SITE_SECONDS = 0.005
 # Minimum interval between a node's hand-overs for a slow disk. A disk may be slow only under a leader's load.
 AGAIN_SECONDS = 600.0
 

@@ -29,7 +29,6 @@ from playwright.async_api import async_playwright
 
 from deskraft.demo import SAMPLE
 from deskraft.demo.world import furnish
-from scripts.environment import find_chromiums
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.measuring import measuring
 
@@ -38,7 +37,7 @@ FOLDER = ROOT / "build" / "lighthouse"
 LIGHTHOUSE = "lighthouse@12.2.3"  # Later versions need a newer Node.js than the wheel provides.
 RECORD = ROOT / "docs" / "results" / "first-visit.json"
 # Prefer the headless shell: full Chromium builds its toolbars while the page loads, which inflates the timings on two cores.
-CHROMIUM = next(iter(find_chromiums()), None)
+CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 BROWSER = shutil.which("chromium-headless-shell") or CHROMIUM
 RUNS = 5
 # The minimum Lighthouse scores.

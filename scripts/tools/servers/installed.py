@@ -6,18 +6,19 @@ run cannot skip it unnoticed.
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 from typing import NoReturn
 
 import pytest
 
-from scripts.environment import ROOT, are_programs_required
+from scripts.tools.product import ROOT
 
 
 def unavailable(reason: str) -> NoReturn:
     """Skip the running test, or fail it in the project's own CI."""
-    if are_programs_required():
+    if os.environ.get("DESKRAFT_REQUIRE_PROGRAMS"):
         pytest.fail(reason, pytrace=False)
     pytest.skip(reason)
 
