@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from itertools import count
+
 import pytest
 from playwright.async_api import Locator, Page, Route
 
@@ -58,10 +61,38 @@ async def test_anonymous_visitor_sees_cluster_health_without_actions(
     # Leadership may have changed since `wait_for_leader`.
     leader = page.locator("[data-member] [data-role=leader]")
     await expect(leader).to_have_text("лидер" if language == "ru" else "leader")
-    await expect(member(page, node.id)).to_contain_text("правила 1" if language == "ru" else "rules 1")
+    await expect(page.locator(".health")).to_be_in_viewport(ratio=1)
+    await expect(page.locator(".members li").first).to_be_in_viewport()
+    await expect(page.locator(".ring [data-link=healthy]")).to_have_count(3)
+    looks = await page.locator(".ring line").evaluate_all(
+        "(all) => all.map((line) => getComputedStyle(line)).map((style) => style.stroke + style.strokeWidth)"
+    )
+    assert len(set(looks)) == 1, "the link between the followers looks like the leader's links"
+    internals = re.compile("rules|term|правила|терм", re.IGNORECASE)
+    assert not internals.search(await page.locator("main").inner_text())
+    await page.locator(".cluster-internals summary").click()
+    await expect(page.locator(".cluster-internals")).to_contain_text(
+        "правила 1" if language == "ru" else "rules 1", use_inner_text=True
+    )
     await expect(page.locator(".members button:visible")).to_have_count(0)
     await assert_no_sideways_scroll(page)
     await assert_accessible(page)
+
+
+async def test_chart_appears_only_when_it_has_a_line(cluster: ProcessCluster, open_page: OpenPage) -> None:
+    """The nodes first serve nothing, and then requests without a latency histogram."""
+    page = await open_page(next(iter(cluster)).url)
+    totals = count(step=0)
+
+    async def metrics(route: Route) -> None:
+        await route.fulfill(body=f'deskraft_http_request_seconds_count{{route="/book"}} {next(totals)}\n')
+
+    await page.route("**/metrics", metrics)
+    await page.evaluate("location.hash = '#/cluster'")
+    await expect(page.locator(".cluster-load .line").first).to_have_attribute("d", re.compile("L"))
+    assert await page.locator(":is(.sparkline, .cluster-load):visible").count() == 0
+    totals = count(step=10)
+    await expect(page.locator(".cluster-load .reading:visible")).to_have_text([re.compile("Requests/s")])
 
 
 async def test_cluster_view_is_accessible_while_metrics_load(

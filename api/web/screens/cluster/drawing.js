@@ -81,11 +81,10 @@ export function ring(name) {
       node.dataset.role = member.role;
       role.textContent = roleName(member);
     }
-    const leads = members.find((each) => each.leads)?.id;
     const heard = (id) => members.some((each) => each.id === id && each.heard);
     for (const { line, one, other } of drawn.links) {
       const broken = !heard(one) || !heard(other) || linked(one, other) === false;
-      line.dataset.link = broken ? "broken" : one === leads || other === leads ? "leads" : "idle";
+      line.dataset.link = broken ? "broken" : "healthy";
     }
     box.setAttribute("aria-label", details);
   }
@@ -95,7 +94,7 @@ export function ring(name) {
 
 /**
  * Build a sparkline of the last `length` readings, with a text for the latest value. `update(values, text)` redraws it;
- * a null value leaves a gap.
+ * a null value leaves a gap. The sparkline is hidden while it has no line above zero to show.
  */
 export function sparkline(title, length) {
   const area = svg("path", { class: "area" });
@@ -118,10 +117,17 @@ export function sparkline(title, length) {
     dot,
   );
   const words = el("b", { class: "numbers" });
-  const whole = el("div", { class: "reading" }, el("span", { class: "quiet", text: title }), words, box);
+  const whole = el(
+    "div",
+    { class: "reading", hidden: true },
+    el("span", { class: "quiet", text: title }),
+    words,
+    box,
+  );
 
   function update(values, text) {
     words.textContent = text;
+    whole.hidden = !values.some((value, at) => at > 0 && value > 0 && values[at - 1] !== null);
     const top = Math.max(1, ...values.filter((each) => each !== null)) * 1.1;
     const x = (at) =>
       LINE_WIDTH - MARGIN - ((values.length - 1 - at) * (LINE_WIDTH - 2 * MARGIN)) / (length - 1);

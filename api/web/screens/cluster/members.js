@@ -13,10 +13,6 @@ const READINGS = 60; // Readings per sparkline: two minutes at one poll every 2 
 
 export const roleName = (member) => translate(`cluster.${member.role}`);
 
-/** Return a member's software release and the rules versions it supports, as text. */
-const programName = ({ program, versions }) =>
-  program ? translate("cluster.runs", { program, versions }) : translate("cluster.unknown");
-
 const rounded = (value, digits) =>
   new Intl.NumberFormat(language(), { maximumFractionDigits: digits }).format(value);
 
@@ -122,9 +118,9 @@ function card(id) {
     el("p", { class: "lag" }, el("span", { class: "quiet", text: translate("cluster.program") }), program),
     el("p", { class: "lag" }, el("span", { class: "quiet", text: translate("cluster.lag") }), lag),
     room,
-    load.box,
     unseen,
     actions,
+    load.box,
   );
 
   function update(member, reading, from) {
@@ -133,7 +129,7 @@ function card(id) {
     role.dataset.role = member.role;
     fill(role, el("span", { class: "dot", "aria-hidden": "true" }), roleName(member));
     address.textContent = member.api;
-    program.textContent = programName(member);
+    program.textContent = member.program || translate("cluster.unknown");
     lag.textContent =
       member.lag === null
         ? translate("cluster.unknown")

@@ -58,25 +58,36 @@ function durationName(seconds) {
   return format.format(Math.round(seconds / length));
 }
 
-/** Fill the list `facts`. `agreed` says whether the digests match at the log index `at`. */
+/** Fill the list beside the verdict. `agreed` says whether the digests match at the log index `at`. */
 export function drawFacts(facts, now, agreed, at) {
-  const leader = now.leaderId ?? translate("cluster.nobody");
-  const hint = agreed ? translate(`cluster.${agreed}Hint`, { index: at }) : translate("cluster.unknownHint");
-  const details = [
-    ["cluster.leaderTitle", leader],
-    ["cluster.version", now.version],
-    ["cluster.page", document.documentElement.dataset.program || translate("cluster.unknown")],
-    ["cluster.term", now.term],
-    ["cluster.commit", now.commit],
-    ["cluster.digests", translate(`cluster.${agreed ?? "unknown"}`), hint, agreed],
-  ];
+  const copies = agreed ?? "unknown";
+  const hint = copies !== "equal" && translate(`cluster.${copies}Hint`, { index: at });
+  fillFacts(facts, [
+    [translate("cluster.leaderTitle"), now.leaderId ?? translate("cluster.nobody")],
+    [translate("cluster.digests"), translate(`cluster.${copies}`), hint, agreed],
+  ]);
+}
+
+/** Fill the folded list with the numbers that only an upgrade or a bug report needs. */
+export function drawInternals(facts, now) {
+  const unknown = translate("cluster.unknown");
+  fillFacts(facts, [
+    [translate("cluster.version"), now.version],
+    [translate("cluster.term"), now.term],
+    [translate("cluster.commit"), now.commit],
+    [translate("cluster.page"), document.documentElement.dataset.program || unknown],
+    ...now.members.map((member) => [member.id, member.program ? translate("cluster.runs", member) : unknown]),
+  ]);
+}
+
+function fillFacts(facts, details) {
   fill(
     facts,
     details.map(([title, value, more, how]) =>
       el(
         "div",
         {},
-        el("dt", { text: translate(title) }),
+        el("dt", { text: title }),
         el(
           "dd",
           { class: "numbers", data: how ? { copies: how } : {} },
@@ -96,12 +107,12 @@ export function drawSightings(box, { node_id: id, items }) {
   fill(box, el("p", { class: "quiet", text: hint }), el("ol", { class: "sightings plain" }, ...rows));
 }
 
-function sightingRow({ at, kind, member_id: id, term }, zone) {
+function sightingRow({ at, kind, member_id: id }, zone) {
   const time = timeName(localText(Date.parse(at), zone).slice(11, 19));
   return el(
     "li",
     { data: { kind } },
     el("time", { class: "numbers quiet", datetime: at, text: time }),
-    el("span", { text: translate(`cluster.saw.${kind}`, { id, term }) }),
+    el("span", { text: translate(`cluster.saw.${kind}`, { id }) }),
   );
 }
