@@ -76,9 +76,11 @@ const overlap = ({ box: one }, { box: other }) =>
 const isSame = (one, other) =>
   one.meaning === other.meaning && one.box.x === other.box.x && one.box.y === other.box.y;
 
+const nextKey = () => new Promise((done) => addEventListener("keydown", done, { capture: true, once: true }));
+
 /**
  * Hold the writing controls that stand where another control stood. After the user's own input, such as a tap that opens
- * a menu, she expects the change, and only her finger's place counts.
+ * a menu, she expects the change, and only her finger's place counts, until she turns to the keyboard.
  * @param {Spot[]} spots
  */
 function holdDisplacing(spots) {
@@ -88,7 +90,8 @@ function holdDisplacing(spots) {
     if (!spot.meaning || (isByUser && !(finger && overlap(spot, finger)))) continue;
     const wasHere = shown.some((before) => before.meaning === spot.meaning && overlap(before, spot));
     const others = (wasHere ? left : earlier).filter((other) => other.meaning !== spot.meaning);
-    if (others.some((other) => overlap(other, spot))) holdMeaning(spot.meaning, pause(HOLD_MS));
+    if (!others.some((other) => overlap(other, spot))) continue;
+    holdMeaning(spot.meaning, isByUser ? Promise.race([pause(HOLD_MS), nextKey()]) : pause(HOLD_MS));
   }
   if (isByUser) return;
   for (const spot of left) vacated.add(spot);
