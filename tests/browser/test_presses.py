@@ -12,7 +12,7 @@ from tests.browser.booking import bar, close_ticket, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.finger import Finger, at_rest
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
-from tests.browser.pages import hold_requests
+from tests.browser.pages import BUSY, hold_requests, row_action
 from tests.browser.support.front_desk import open_busy_desk
 
 BOOK = f"book?space=hq&date={MONDAY}&hours=14:00-16:00"
@@ -158,6 +158,20 @@ async def test_late_ticket_keeps_the_date_to_which_she_has_turned_since(node: No
     await expect(page.locator(".toast")).to_contain_text("Booked: Desk A1")
     await expect(bar(page)).to_contain_text("Tuesday 24 November")
     await expect(bar(page).locator(".main")).to_have_text("Book")
+
+
+async def test_late_dialog_does_not_replace_the_one_that_she_has_opened_since(
+    node: Node, open_page: OpenPage
+):
+    page = await open_busy_desk(node, open_page, "desk?as=list")
+    carol = page.locator(".item", has_text="carol")
+    may_answer = await hold_requests(page, await carol.get_attribute("data-booking"))
+    await row_action(carol, "move")
+    await row_action(page.locator(".item", has_text="bob"), "note")
+    await expect(page.locator("dialog h2")).to_contain_text("bob")
+    may_answer.set()
+    await expect(carol.locator(BUSY)).to_have_count(0)
+    await expect(page.locator("dialog[open] h2")).to_contain_text("bob")
 
 
 async def test_escape_and_back_keep_a_secret_that_is_shown_once(node: Node, open_page: OpenPage):

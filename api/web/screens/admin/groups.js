@@ -1,6 +1,7 @@
 // Admin screens for user groups and their members. Zones are reserved for groups in a space's Rules tab instead.
 
 import { load } from "../../lib/components.js";
+import { stillWanted } from "../../lib/dialog.js";
 import { el, fill } from "../../lib/dom.js";
 import { MAX_ADDRESS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
@@ -36,7 +37,7 @@ async function create() {
     pattern: "[a-z][a-z0-9_\\-]*",
     autocapitalize: "none",
   });
-  const taken = (await api.get(ALL)).items.map((each) => each.id);
+  const taken = (await stillWanted(api.get(ALL))).items.map((each) => each.id);
   const made = await form({
     title: t("newGroup"),
     send: t("create"),

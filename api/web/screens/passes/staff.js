@@ -1,6 +1,7 @@
 // The staff screen for passes: all balances, the ledger, grants, corrections and exports.
 
 import { linkButton, pageHead } from "../../lib/components.js";
+import { stillWanted } from "../../lib/dialog.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
@@ -42,7 +43,7 @@ async function knownGroups(balances) {
 
 /** Open the dialog that grants passes, to `member` if one is given. */
 export async function grant(balances, member = /** @type {any} */ (null)) {
-  const groups = member ? [] : await knownGroups(balances);
+  const groups = member ? [] : await stillWanted(knownGroups(balances));
   const holders = groups.map((group) => [group.id, holderText({ user: null, group })]);
   const holder = choice([["", translate("passes.person")], ...holders], "", { name: "holder" });
   const picker = personPicker({ guests: false });
