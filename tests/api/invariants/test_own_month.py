@@ -25,7 +25,7 @@ SITUATIONS = {
 
 @pytest.mark.system
 def test_own_month_balances_equal_those_of_reference_model():
-    reached = search_room_hours(FIXED_SEED, 12, OwnMonthPlans)
+    reached = search_room_hours(FIXED_SEED, 24, OwnMonthPlans)
     assert SITUATIONS - set(+reached) == set()
 
 
@@ -52,7 +52,6 @@ def play(feature):
         office.reach_the_renewal(0, False)
         office.sell_plan(3, 9)
         office.cancel(0)
-        office.take_back_pack()
         office.book(40, 1)
         office.stop_plan()
         office.reach_the_renewal(0, False)

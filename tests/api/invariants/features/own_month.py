@@ -9,7 +9,7 @@ from datetime import date, timedelta
 from typing import NamedTuple
 
 from hypothesis import strategies as st
-from hypothesis.stateful import precondition, rule
+from hypothesis.stateful import initialize, precondition, rule
 
 from scripts.tools.model.passes import violations
 from tests.api.invariants.features.desk_hours import place
@@ -152,27 +152,22 @@ class OwnMonthPlans(Machine):
             body |= {"pays_for": "own-month"} | ({"renews_on": str(renews_on)} if first_period else {})
             self.day_of_month = renews_on.day
             self.months.append(self._planned_month(self._today())._replace(first=self._today()))
-            self.reach("restarted", self._coming())
+        self.reach("restarted", is_first and self._coming())
         assert self.call(STAFF, "POST", "admin/passes", body).ok
         self._check()
 
     @rule(slots=lengths)
     def sell_pack(self, slots):
-        assert self.call(STAFF, "POST", "admin/passes", self.holder | {"amount": self._cost(slots)}).ok
+        """Sell one pass too many, and take it back."""
+        assert self.call(STAFF, "POST", "admin/passes", self.holder | {"amount": self._cost(slots) + 1}).ok
+        correction = self.holder | {"amount": -1, "reason": "A mistake", "applies_to": "pack"}
+        assert self.call(STAFF, "POST", "admin/passes/corrections", correction).ok
         self.packs += self._cost(slots)
         self._check()
 
-    @precondition(_left_of_packs)
-    @rule()
-    def take_back_pack(self):
-        body = self.holder | {"amount": -1, "reason": "A mistake", "applies_to": "pack"}
-        assert self.call(STAFF, "POST", "admin/passes/corrections", body).ok
-        self.packs -= 1
-        self._check()
-
     @precondition(lambda self: self.amount and self._coming())
-    @rule()
-    def stop_plan(self):
+    @rule(resumes=st.booleans())
+    def stop_plan(self, resumes=False):
         query = f"user_id={self.holder['user_id']}&unit={self.unit}"
         preview = self.call(STAFF, "GET", f"admin/passes/plan-change?{query}").body
         drawn = {
@@ -185,6 +180,8 @@ class OwnMonthPlans(Machine):
         assert self.call(STAFF, "POST", "admin/passes/stop-plan", self.holder).ok
         self.amount = 0
         self._check()
+        if resumes:
+            self.sell_plan(2, 0, wait=(self._sold_until() - self._today()).days + 1)
 
     @rule(days_late=st.sampled_from((0, -1, 0, 4, 35)), blocked=st.sampled_from((False, False, True)))
     def reach_the_renewal(self, days_late, blocked):
@@ -213,6 +210,11 @@ class OwnMonthPlans(Machine):
         while any(visit.day == day for visit in self.visits.values()):
             day += ONE_DAY
         return day, place("ann", self.model.spaces["night"].minute_at(day, 10 * HOUR), slots)
+
+    @initialize(slots=lengths)
+    def book_ahead(self, slots):
+        """Begin with an advance, which most rules need in order to show anything."""
+        self.book(33, slots)
 
     @rule(distance=distances, slots=lengths, count=lengths)
     def book(self, distance, slots, count=1):
