@@ -19,6 +19,8 @@ from matplotlib import get_data_path
 from PIL import Image, ImageDraw, ImageFont
 from playwright.async_api import Locator, Page, ViewportSize
 
+from tests.browser.assertions import expect
+
 PHONE: ViewportSize = {"width": 390, "height": 780}
 DESKTOP: ViewportSize = {"width": 600, "height": 900}
 DESKTOP_PART = (0, 66, 600, 676)  # The part of the desktop page that is shown: below its header.
@@ -80,6 +82,7 @@ class Film:
 
     async def tap(self, target: Locator) -> None:
         """Close a ring on the phone's element, and tap its position. Unlike `Locator.tap`, this never scrolls the page."""
+        await expect(target).to_be_enabled()
         box = await target.bounding_box()
         assert box is not None
         x, y = box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
