@@ -29,27 +29,13 @@ from tests.docs.support.repository import DOCS, PAGES, ROOT, TOP_LEVEL
 MAIL_SECONDS = 30.0
 STOP_SECONDS = 20.0
 BLOCKS = {str(page.relative_to(ROOT)): list(blocks(page)) for page in PAGES}
-# This guide is not run, because its commands equal those of the English guide.
-RUSSIAN = "docs/user/guide.ru.md"
-FIRST = ("README.md", "docs/integrating/client.md", "docs/user/guide.en.md", "docs/design.ru.md")
+FIRST = ("README.md", "docs/integrating/client.md", "docs/user/command-line.md", "docs/design.ru.md")
 # The order matters: install.md reloads every node, and backup.md leaves one node stopped.
 OPERATING = ("docs/operating/install.md", "docs/operating/cluster.md", "docs/operating/backup.md")
 # These pages need hosts with systemd, so test_runbook.py runs them in the operator drill.
 RUNBOOK = "docs/operating/runbook/"
-OTHERS = tuple(name for name in BLOCKS if name not in (*FIRST, RUSSIAN) and not name.startswith(RUNBOOK))
+OTHERS = tuple(name for name in BLOCKS if name not in FIRST and not name.startswith(RUNBOOK))
 ALL = tuple(dict.fromkeys((*FIRST, *OPERATING, *OTHERS)))
-
-
-def commands(name: str, language: str) -> list[str]:
-    """Return the page's shell commands without comments and without the `--language` option for this language."""
-    text = "".join(block.text for block in BLOCKS[name] if block.language == "sh")
-    return [
-        line.partition(" #")[0].strip().replace(f"--language {language}", "") for line in text.splitlines()
-    ]
-
-
-def test_russian_and_english_guides_have_same_commands() -> None:
-    assert commands(RUSSIAN, "ru") == commands("docs/user/guide.en.md", "en")
 
 
 def test_port_number_inside_id_is_not_replaced(tmp_path: Path) -> None:

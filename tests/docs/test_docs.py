@@ -180,6 +180,8 @@ def page_texts(language: str) -> set[str]:
     [
         ("guide.en.md", "en"),
         ("guide.ru.md", "ru"),
+        ("staff.en.md", "en"),
+        ("staff.ru.md", "ru"),
         ("owner.en.md", "en"),
         ("owner.ru.md", "ru"),
         ("privacy.md", "en"),
