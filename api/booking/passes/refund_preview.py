@@ -7,14 +7,13 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.handlers import path_id
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.auth.rights import acts_as_staff, acts_for
+from deskraft.api.auth.rights import acts_as_staff, managed_booking
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.booking_terms import is_not_covered, shown_passes
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import cutoff, lost_time
-from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import LIVE, Attendance, Booking, BookingStatus
 from deskraft.statemachine.booking.checkin.no_shows import excused_until
 from deskraft.statemachine.booking.front_desk.rules import check_no_show, check_running
@@ -41,13 +40,8 @@ async def preview_refund(context: RequestContext, _: None) -> web.Response:
     """Available until the booking ends. The refund excludes passes that would expire as soon as they were returned."""
     state, actor = await context.read_user()
     reading = ApplyContext(0, context.services.replica.now_ms())
-    booking = booking_for(state, actor.id, path_id(context, "booking_id", "booking-not-found"))
-    if (
-        booking is None
-        or booking.status not in LIVE
-        or booking.end_cell * CELL_MS <= reading.now_ms
-        or not (acts_for(state, actor, booking.user_id) or acts_as_staff(state, actor, booking.space_id))
-    ):
+    booking = managed_booking(state, actor, path_id(context, "booking_id", "booking-not-found"))
+    if booking is None or booking.status not in LIVE or booking.end_cell * CELL_MS <= reading.now_ms:
         raise ApiError("booking-not-found")
     if state.version < gates.PASS_SETTLEMENT:
         raise ApiError("not-yet")

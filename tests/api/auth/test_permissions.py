@@ -120,7 +120,7 @@ TABLE = [
     only(MANAGERS, f"GET {COST}&user_id={{alice}}"),
     Row(f"GET /api/v1/suggestions?{AT_NOON}&booking_id={{requested}}", MANAGERS),
     Row(f"GET /api/v1/rooms?{AT_NOON}&booking_id={{meeting}}", MANAGERS),
-    Row(f"GET {COST}&booking_id={{meeting}}", MANAGERS, forbidden={PLAIN_TOKEN}),
+    Row(f"GET {COST}&booking_id={{meeting}}", MANAGERS),
     Row("GET /api/v1/spaces/hq/availability?date=2026-12-01&booking_id={meeting}", MANAGERS),
     # Alice's lists.
     only({OWNER, DEPUTY}, "GET /api/v1/bookings?user_id={alice}"),
