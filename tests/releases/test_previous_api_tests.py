@@ -16,6 +16,7 @@ from xml.etree import ElementTree
 import pytest
 
 from scripts.tools.cluster.cluster import ROOT
+from scripts.tools.servers.installed import require_clone, unavailable
 
 API_TESTS = Path("tests/api")
 TODAYS_FIXTURES = {
@@ -42,6 +43,9 @@ def git(*args: str) -> str:
 
 def previous_release() -> tuple[str, str]:
     """Return the version and the last commit of the newest release that the version in pyproject.toml has moved on from."""
+    require_clone()
+    if git("rev-parse", "--is-shallow-repository").strip() == "true":
+        unavailable("this clone lacks the last release's commit. Run: git fetch --unshallow")
     for change in git("log", "--format=%H", "-G^version = ", "--", "pyproject.toml").split():
         commit = git("rev-parse", f"{change}^").strip()
         version = tomllib.loads(git("show", f"{commit}:pyproject.toml"))["project"]["version"]
