@@ -21,9 +21,12 @@ ORDINARY_USER = "nobody"
 TIME_ZONE = "Pacific/Kiritimati"  # UTC+14, where the date differs from UTC's for most of the day.
 YEARS_AHEAD = 9
 FAKE_CLOCK = {
+    "NO_FAKE_STAT": "1",
     "FAKETIME_DONT_FAKE_MONOTONIC": "1",
     "FAKETIME_FORCE_MONOTONIC_FIX": "0",  # See `scripts/tools/chaos/faults/stage.py`.
 }
+# libfaketime 0.9.10 shifts the deadline of clock_nanosleep, so Python's time.sleep fails. This .pth line makes it use select.
+SLEEP_BY_SELECT = "import select, time; time.sleep = lambda seconds, wait=select.select: wait([], [], [], seconds) and None\n"
 INSTALL = "import sys; sys.path.insert(0, 'scripts'); import programs; programs.install([])"
 
 
@@ -63,6 +66,9 @@ def run_first_tier(home: Path) -> int:
     if installation.returncode:
         print("The installation for an ordinary user failed. On Debian and Ubuntu, it needs python3-venv")
         return 2
+    (packages,) = export.glob(".venv/lib/python*/site-packages")
+    (packages / "sleep_by_select.pth").write_text(SLEEP_BY_SELECT)
+    environment["PATH"] = f"{export}/.venv/bin:{environment['PATH']}"
     command = [*as_user, "faketime", "-m", "-f", f"+{YEARS_AHEAD}y", "./scripts/test"]
     return subprocess.run(command, cwd=export, env=environment | FAKE_CLOCK, check=False).returncode
 

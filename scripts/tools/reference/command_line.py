@@ -169,7 +169,7 @@ def command_line() -> Iterator[str]:
     yield (
         "Every command of `deskraft`, with the text of its `--help`. "
         "`WHO` is a user's login or id, and `BOOKING` a booking's id or its last four or more characters. "
-        "[The user's guide](../../user/guide.en.md#the-command-line) has a tour."
+        "[The command line](../../user/command-line.md) has a tour."
     )
     yield table(
         ("For", "Commands"),
