@@ -134,8 +134,11 @@ async def _registered(config: Config, node_id: str, data_dir: Path) -> JoinFile 
 
 
 def is_restored_learner(node_id: str, data_dir: Path) -> bool:
-    """Return whether a restore or recovery created the data directory for a node that stays a learner. Raises JoinError."""
-    identity = _known(data_dir)
+    """Return whether a restore or recovery created the data directory for a node that stays a learner."""
+    try:
+        identity = _known(data_dir)
+    except JoinError:
+        return False  # The start reports an unusable directory, with its own advice and exit status.
     if identity is None or identity.birth is None:
         return False
     configuration = identity.birth.configuration
