@@ -110,6 +110,30 @@ async def test_front_desk_holds_only_the_button_that_has_changed(node: Node, ope
     assert await page.evaluate("[...held]") == ["Extend: alice"]
 
 
+# Scroll the second row's Cancel to the first one's place, in the same frame as another change, and count the held controls.
+SCROLL_BY_A_ROW = """async (isPressed) => {
+    const [first, second] = document.querySelectorAll("[data-booking] [data-act=cancel]");
+    const { x, y } = first.getBoundingClientRect();
+    scrollBy({ top: second.getBoundingClientRect().y - y, behavior: "instant" });
+    if (isPressed) second.dispatchEvent(new PointerEvent("pointerdown", { clientX: x + 9, clientY: y + 9 }));
+    document.body.dataset.changed = "";
+    for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
+    return [scrollY > 0, document.querySelectorAll("[data-held]").length];
+}"""
+
+
+@pytest.mark.parametrize("is_pressed", [False, True])
+async def test_her_own_scrolling_holds_nothing(node: Node, open_page: OpenPage, is_pressed: bool):
+    alice = await node.user()
+    for hour in range(12, 20):
+        await booked(node, alice, "A1", TUESDAY, hour)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await finger_on(page)
+    await expect(page.locator("[data-booking]")).to_have_count(8)
+    await at_rest(page)
+    assert await page.evaluate(SCROLL_BY_A_ROW, is_pressed) == [True, 0]
+
+
 async def test_click_outlasts_a_redraw_between_down_and_up(node: Node, open_page: OpenPage):
     page = await open_busy_desk(node, open_page, "desk?as=list")
     await page.get_by_role("button", name="Check in: alice").hover()

@@ -36,6 +36,7 @@ let finger = null;
 let focus = { node: null, meaning: "" };
 /** @type {Element | undefined} The dialog of the previous frame. */
 let topDialog;
+let scroll = { top: 0, height: 0 }; // The position and length of the previous frame's page or dialog.
 /** @type {Set<{ meaning: string }>} A hold belongs to a meaning, so that it outlasts a redraw. */
 const holds = new Set();
 
@@ -108,12 +109,16 @@ function compare() {
   const meaning = meaningOf(node);
   const dialog = findAll(document, "dialog:modal").at(-1);
   isByUser ||= dialog !== topDialog; // A dialog opens and closes at her request, even if that takes a while.
-  if (hasChanged) holdDisplacing(spots);
+  const { scrollTop, scrollHeight } = dialog ?? document.documentElement;
+  // She has scrolled, unless the page has moved itself because its length has changed.
+  const isScrolled = !isByUser && scrollTop !== scroll.top && scrollHeight === scroll.height;
+  if (hasChanged && !isScrolled) holdDisplacing(spots);
   const inheritsFocus = meaning !== focus.meaning && (node === focus.node || !focus.node?.isConnected);
   if (meaning && inheritsFocus && !isByUser) holdMeaning(meaning, pause(HOLD_MS));
   shown = spots;
   focus = { node, meaning };
   topDialog = dialog;
+  scroll = { top: scrollTop, height: scrollHeight };
   frame = 0;
   hasChanged = false;
   isByUser = false;
@@ -177,6 +182,7 @@ listen("click", (event) => {
 });
 
 listen("pointerdown", ({ clientX: x, clientY: y, target }) => {
+  compare(); // The page may have scrolled since the previous frame.
   expectChange();
   const box = new DOMRect(x - FINGER_PIXELS, y - FINGER_PIXELS, 2 * FINGER_PIXELS, 2 * FINGER_PIXELS);
   finger = { box, meaning: meaningOf(target.closest("button")), node: target };
