@@ -256,6 +256,7 @@ async def test_joining_stores_language_and_account_stores_time_format(node, open
     await expect(page.locator("#login")).to_have_text("Войти")
     await page.locator("main [name=username]").fill("alice")
     await page.locator("main [name=new]").fill(PASSWORD)
+    await expect(page.locator("main button[type=submit]")).to_be_enabled()
     async with page.expect_response(lambda response: response.request.post_data == '{"language":"ru"}'):
         await page.keyboard.press("Enter")
     await expect(stage(page)).to_be_visible()

@@ -28,7 +28,7 @@ async def test_admin_issues_service_account_token_and_rotates_signing_key(
     await box.get_by_role("button", name="Create").click()
     token = await box.locator("input.secret").input_value()
     await expect(box).to_have_count(1)
-    await page.keyboard.press("Escape")
+    await box.locator(".main").click()
     assert [(await node.get(f"/api/v1/spaces/{each}", token)).status for each in ("berlin", "hq")] == [
         200,
         403,

@@ -62,7 +62,7 @@ async def test_only_opted_in_users_are_shown_by_name(
     await assert_accessible(page)
 
 
-async def test_colleagues_stand_above_the_plan_and_the_desk_list_beside_it(
+async def test_colleagues_stand_above_the_plan_and_the_desk_list_below_it(
     node: Node, open_page: OpenPage
 ) -> None:
     """Alice has no week, because nobody else is in her group. So the day has the whole width of the window."""
@@ -81,8 +81,9 @@ async def test_colleagues_stand_above_the_plan_and_the_desk_list_beside_it(
     plan = await page.locator(".book-map").bounding_box()
     desks = await page.locator(".book-desks").bounding_box()
     assert plan is not None and desks is not None
-    assert plan["y"] == desks["y"]
-    assert plan["width"] > desks["width"]
+    colleagues = await page.locator(".book-near").bounding_box()
+    assert colleagues["y"] + colleagues["height"] <= plan["y"]
+    assert plan["y"] + plan["height"] <= desks["y"]
 
 
 async def test_page_reads_only_its_own_seats_and_only_for_changes_of_its_day(

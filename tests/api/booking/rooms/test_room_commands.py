@@ -43,7 +43,9 @@ async def test_cli_finds_books_edits_and_declines_meeting(run):
     assert "No invitations" in await run("room", "invitations", by="bob")
     shown = await run("room", "invite", made["id"], "--remove", "vera@example.org", "--guest", "Ada")
     assert all(each in shown for each in ("declined", "[red]Oleg", "Ada")) and "Vera" not in shown
-    assert "taken" in await run("room", "book", *WHEN, "--room", "big loft", status=1)
+    again = ("room", "book", *WHEN, "--room", "big loft")
+    assert "You already have Big Loft" in await run(*again, status=1)
+    assert "taken" in await run(*again, by="bob", status=1)
     assert "no user with the login" in await run("room", "book", *WHEN, "--with", "carol", status=1)
     assert "there is no room" in await run("room", "book", *WHEN, "--room", "A2", status=2)
 
