@@ -39,7 +39,7 @@ class FlatRateView(Struct, frozen=True):
     ]
 
 
-class FixedDeskView(Struct, frozen=True):
+class FixedDeskPeriodView(Struct, frozen=True):
     """A fixed desk, with its first and last date within the report's dates."""
 
     space_id: str
@@ -89,7 +89,7 @@ class PersonUsageView(UsageView, frozen=True):
     group: GroupNameView | None = None
     sales: list[SaleView] = []
     flat_rates: list[FlatRateView] = []
-    fixed_desks: list[FixedDeskView] = []
+    fixed_desks: list[FixedDeskPeriodView] = []
 
 
 class PeopleReportView(Struct, frozen=True):

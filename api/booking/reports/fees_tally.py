@@ -16,7 +16,7 @@ from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
 from deskraft.wire.groups import GroupNameView
-from deskraft.wire.people_report import FixedDeskView, FlatRateView
+from deskraft.wire.people_report import FixedDeskPeriodView, FlatRateView
 
 
 class FeesTally:
@@ -26,7 +26,7 @@ class FeesTally:
         self._state = state
         self._spans = spans
         self.flat_rates: dict[str, list[FlatRateView]] = defaultdict(list)
-        self.fixed_desks: dict[str, list[FixedDeskView]] = defaultdict(list)
+        self.fixed_desks: dict[str, list[FixedDeskPeriodView]] = defaultdict(list)
 
     async def count(self) -> None:
         """Collect the fixed desks that overlap the spans, and the flat rates of the members who had joined by their end."""
@@ -40,7 +40,7 @@ class FeesTally:
                 if has_joined and (rate := self._flat_rate(user, span.space.id)):
                     self.flat_rates[user.id].append(rate)
 
-    def _fixed_desk(self, desk: Assignment, span: Span) -> FixedDeskView | None:
+    def _fixed_desk(self, desk: Assignment, span: Span) -> FixedDeskPeriodView | None:
         """Return the desk's dates within the span, if it has any. Days that its holder has released count too."""
         start_cell = max(span.start_cell, desk.since_cell)
         end_cell = min(span.end_cell, desk.until_cell)
@@ -51,7 +51,7 @@ class FeesTally:
         last = min(desk.last_day, day_at(offsets, end_cell - 1))
         if not desk.weekdays & weekdays_between(first, last):
             return None
-        return FixedDeskView(
+        return FixedDeskPeriodView(
             space_id=desk.space_id,
             seat_id=desk.seat_id,
             label=label_of(self._state, desk.space_id, desk.seat_id),
