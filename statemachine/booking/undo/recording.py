@@ -60,11 +60,12 @@ def _held(tables: Tables, user_id: str, place: Alternative) -> HeldPlace:
     for change in tables.pending_changes.running():
         if change.space_id == place.space_id:
             space_revision = ""
-    nearby = booked_nearby(tables, place)
+    terms = terms_of(tables, user_id, place)
+    nearby = booked_nearby(tables, place) if terms.gap_cells else 0
     return HeldPlace(
         place=place,
         space_revision=space_revision,
-        terms=terms_of(tables, user_id, place),
+        terms=terms,
         booked_nearby=nearby.to_bytes((nearby.bit_length() + 7) // 8, "little"),
     )
 
@@ -84,13 +85,14 @@ def terms_of(tables: Tables, user_id: str, place: Alternative) -> Terms:
         group_ids = (*group_ids, "", *zone.groups)
         zone = replace(zone, groups=())
     own_limits = tables.accounts.own_limits.get(user_id)
+    is_room = tables.spaces.is_room(place.space_id, place.seat_id)
     return Terms(
         policy=policies.policy_for(tables, user_id, place.space_id, place.seat_id) or NO_POLICY,
         zone=zone,
         groups_checksum=crc32("\n".join(group_ids).encode(errors="replace")),
         barred=(0, 0) if own_limits is None else own_limits.barred,
-        gap_cells=gap_cells(tables, place.space_id, place.seat_id),
-        is_room=tables.spaces.is_room(place.space_id, place.seat_id),
+        gap_cells=gap_cells(tables, place.space_id, place.seat_id) if is_room else 0,
+        is_room=is_room,
     )
 
 
