@@ -134,6 +134,24 @@ async def test_her_own_scrolling_holds_nothing(node: Node, open_page: OpenPage, 
     assert await page.evaluate(SCROLL_BY_A_ROW, is_pressed) == [True, 0]
 
 
+async def test_log_in_is_not_lost_when_its_buttons_move(unbundled: Node, open_page: OpenPage):
+    hold_all = """async () => {
+        const guard = await import(new URL("lib/press_guard.js", document.getElementById("app").src).href);
+        guard.holdControls(document.body, new Promise(() => {}));
+    }"""
+    await unbundled.register("alice")
+    page = await open_page(str(unbundled.client.make_url("/")))
+    await expect(page.locator("#login")).to_be_visible()
+    await page.evaluate(hold_all)
+    await page.locator("#login").click()
+    await page.locator("dialog [name=username]").fill("alice")
+    await page.locator("dialog [name=password]").fill(PASSWORD)
+    await page.evaluate(hold_all)
+    await expect(page.locator("dialog [type=submit][data-held]")).to_be_visible()
+    async with page.expect_response(lambda response: "/auth/browser" in response.url and response.ok):
+        await page.keyboard.press("Enter")
+
+
 async def test_click_outlasts_a_redraw_between_down_and_up(node: Node, open_page: OpenPage):
     page = await open_busy_desk(node, open_page, "desk?as=list")
     await page.get_by_role("button", name="Check in: alice").hover()

@@ -6,6 +6,7 @@
 //
 // A screen only describes its controls:
 // - A button writes if it is `.main` or `.danger`, a row's or a toast's action, or has `data-writes`.
+//   `data-harmless` exempts a button that only opens something.
 // - Its meaning is its name and its subject, which is its row or a `data-subject` beside it.
 
 import { pause } from "./clock.js";
@@ -19,7 +20,7 @@ const EDGE_PIXELS = 4; // Controls that overlap by less only touch.
 // The cells of a grid are left out, because there may be thousands.
 const CONTROLS = ":is(button, a, summary):not([tabindex='-1'])";
 const WRITING =
-  "button:is(.main, .danger, [data-writes], [data-act]:not([data-act=menu]), .toast > :not(.only))";
+  "button:is(.main, .danger, [data-writes], [data-act]:not([data-act=menu]), .toast > :not(.only)):not([data-harmless])";
 
 /**
  * A control as it was displayed. `meaning` is "" unless the control writes.
@@ -36,6 +37,8 @@ let finger = null;
 let focus = { node: null, meaning: "" };
 /** @type {Element | undefined} The dialog of the previous frame. */
 let topDialog;
+/** @type {{ field: Element | null, meaning: string }} The field that she has last typed in, and its submit button then. */
+let typed = { field: null, meaning: "" };
 let scroll = { top: 0, height: 0 }; // The position and length of the previous frame's page or dialog.
 /** @type {Set<{ meaning: string }>} A hold belongs to a meaning, so that it outlasts a redraw. */
 const holds = new Set();
@@ -175,10 +178,18 @@ export function expectChange() {
 /** @type {(type: string, listener: (event: any) => unknown) => void} */
 const listen = (type, listener) => addEventListener(type, listener, true);
 
+listen("input", ({ target: field }) => {
+  typed = { field, meaning: meaningOf(field.form && find(field.form, "button:not([type=button])")) };
+});
+
+/** Return whether Enter in the field that she has filled made this click. The button's place does not matter then. */
+const submitsTyped = ({ detail, target }) =>
+  !detail && document.activeElement === typed.field && meaningOf(target) === typed.meaning;
+
 // A tap, a click, Enter and Space all end in this event.
 listen("click", (event) => {
   if (event.isTrusted) expectChange();
-  if (event.target.closest("[data-held]")) ignore(event);
+  if (event.target.closest("[data-held]") && !submitsTyped(event)) ignore(event);
 });
 
 listen("pointerdown", ({ clientX: x, clientY: y, target }) => {

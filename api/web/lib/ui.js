@@ -162,7 +162,8 @@ export const button = (content, work, kind = "", attributes = {}) =>
 export const iconButton = (name, label, work, attributes = {}) =>
   button(icon(name), work, "quiet only", { "aria-label": label, title: label, ...attributes });
 
-export const logInButton = (attributes = {}) => button(translate("app.logIn"), needLogIn, "main", attributes);
+export const logInButton = (attributes = {}) =>
+  button(translate("app.logIn"), needLogIn, "main", { "data-harmless": true, ...attributes });
 
 /** Build an empty-state message, with buttons or links for the next step. */
 export const empty = (text, ...actions) => el("div", { class: "empty" }, el("p", { text }), actions);
