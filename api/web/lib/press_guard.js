@@ -6,7 +6,7 @@
 //
 // A screen only describes its controls:
 // - A button writes if it is `.main` or `.danger`, a row's or a toast's action, or has `data-writes`.
-//   `data-harmless` exempts a button that only opens something.
+//   A button with `data-harmless` only opens something, and is never held.
 // - Its meaning is its name and its subject, which is its row or a `data-subject` beside it.
 
 import { pause } from "./clock.js";
@@ -20,7 +20,7 @@ const EDGE_PIXELS = 4; // Controls that overlap by less only touch.
 // The cells of a grid are left out, because there may be thousands.
 const CONTROLS = ":is(button, a, summary):not([tabindex='-1'])";
 const WRITING =
-  "button:is(.main, .danger, [data-writes], [data-act]:not([data-act=menu]), .toast > :not(.only)):not([data-harmless])";
+  "button:is(.main, .danger, [data-writes], [data-act]:not([data-act=menu]), .toast > :not(.only))";
 
 /**
  * A control as it was displayed. `meaning` is "" unless the control writes.
@@ -136,7 +136,7 @@ function compareBeforePaint() {
 function markHeld() {
   const meanings = new Set([...holds].map(({ meaning }) => meaning));
   for (const node of findAll(document, meanings.size ? `${WRITING}, [data-held]` : "[data-held]")) {
-    const isHeld = meanings.has(meaningOf(node));
+    const isHeld = meanings.has(meaningOf(node)) && !node.hasAttribute("data-harmless");
     if (isHeld === node.hasAttribute("data-held") || (isHeld && node.ariaDisabled === "true")) continue;
     node.toggleAttribute("data-held", isHeld);
     node.ariaDisabled = isHeld ? "true" : null;
