@@ -24,13 +24,14 @@ _MATCHES = """(selector, text) => [...document.querySelectorAll(selector)]
 # The middle of the element, once it is enabled, has stopped moving and is not covered by another element.
 _CLICK_POINT = f"""async (selector, text) => {{
   const [node] = ({_MATCHES})(selector, text);
-  if (!node || node.disabled || node.ariaDisabled === "true") return null;
+  if (!node || node.disabled) return null;
   const middle = () => {{
     const box = node.getBoundingClientRect();
     return [Math.round(box.x + box.width / 2), Math.round(box.y + box.height / 2)];
   }};
   const point = middle();
   await new Promise((resolve) => setTimeout(resolve, 100));
+  if (node.ariaDisabled === "true") return null;
   if (node.contains(document.elementFromPoint(...point))) return `${{point}}` === `${{middle()}}` ? point : null;
   node.scrollIntoView({{ block: "center", inline: "center", behavior: "instant" }});
   return null;
