@@ -175,6 +175,8 @@ async def test_seat_selection_survives_logout_only_if_same_user_logs_in_again(
     await page.bring_to_front()
     await expect(page.get_by_role("alert")).to_contain_text("session has ended")
     await expect(bar(page)).to_contain_text("A2 · 10:00–11:00")
+    alert, header = await page.get_by_role("alert").bounding_box(), await page.locator(".top").bounding_box()
+    assert alert["y"] >= header["height"], "the alert covers the button that it asks her to press"
     await page.locator("#login").click()
     await expect(page.locator("dialog button[type=submit]")).to_be_visible()
     await expect(page.locator("dialog .toast")).to_have_count(0)
