@@ -230,14 +230,14 @@ def statuses(views: Sequence[NodeView]) -> list[Cluster]:
 def warnings(views: Sequence[NodeView]) -> list[str]:
     """Return the contradictions between nodes, and a warning if the nodes run different releases."""
     messages = conflicts(statuses(views))
-    releases = {
+    releases = dict.fromkeys(
         member.program
         for status in statuses(views)
         for member in status.members
-        if member.id == status.node_id
-    } - {""}
+        if member.id == status.node_id and member.program
+    )
     if len(releases) > 1:
-        messages.append(f"nodes run different releases ({', '.join(sorted(releases))}): finish the upgrade")
+        messages.append(f"nodes run different releases ({', '.join(releases)}): finish the upgrade")
     return messages
 
 
