@@ -28,7 +28,7 @@ async def changed(call, reads):
     for before in reads:
         now = (await call.read(before.user, before.path)).answer
         # The audit log is newest first, and an upgrade or a restore adds records.
-        if before.path == "/admin/audit":
+        if before.path.startswith("/admin/audit"):
             now["items"] = now["items"][-len(before.answer["items"]) :]
         then = before.answer
         if before.path == "/me/inbox":  # The inbox's log index changes with every election.

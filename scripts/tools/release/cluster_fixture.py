@@ -46,7 +46,7 @@ READS = {
         "/me/deputies", "/me/calendars", "/me/notifications",
     ),
     "bob": ("/me", "/bookings", "/waitlist", "/spaces/hq/day?date={day1}"),
-    ADMIN_LOGIN: ("/admin/users", "/admin/groups/founders", "/admin/spaces/hq", "/admin/webhooks/{webhook}", "/admin/audit"),
+    ADMIN_LOGIN: ("/admin/users", "/admin/groups/founders", "/admin/spaces/hq", "/admin/webhooks/{webhook}", "/admin/audit?limit=100"),
 }
 READS_SINCE_2 = {
     "token": ("/bookings",),
@@ -70,6 +70,11 @@ READS_SINCE_5 = {
     "ada": ("/series/{extended}",),
     ADMIN_LOGIN: ("/admin/users/{dan}",),
 }
+READS_SINCE_10 = {
+    "bob": ("/bookings/{owed}",),
+    ADMIN_LOGIN: ("/admin/reports/people?from={day20}&to={day21}",),
+}
+READS_BY_VERSION = {1: READS, 2: READS_SINCE_2, 3: READS_SINCE_3, 4: READS_SINCE_4, 5: READS_SINCE_5, 10: READS_SINCE_10}
 LOFT = {
     "id": "loft", "name": "Loft", "timezone": "UTC", "opens": "00:00", "closes": "24:00", "slot_minutes": 30,
     "seats": [{"id": "L1"}, {"id": "L2"}],
@@ -237,9 +242,12 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
         await _use_version_4(call, clock, names)
     if rules >= 5:
         await _use_version_5(call, clock, names)
+    if rules >= 10:
+        await _use_version_10(call, clock, names)
     wanted = [
         (user, path.format_map(names))
-        for reads in (READS, READS_SINCE_2, READS_SINCE_3, READS_SINCE_4, READS_SINCE_5)[:rules]
+        for version, reads in READS_BY_VERSION.items()
+        if version <= rules
         for user, paths in reads.items()
         for path in paths
     ]
@@ -262,6 +270,8 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
     if rules >= 5:
         await call.post("ada", f"/series/{names['extended']}/move", {"date": _date(clock, 6)})
         await call.post(ADMIN_LOGIN, f"/admin/users/{names['dan']}/transfer", {"to": "bob"})
+    if rules >= 10:
+        await call.post("bob", f"/bookings/{names['owed']}/cancel")
     last = _place(clock, "A9", 4)
     await call.post("ada", "/bookings", last, key="last")
     reads = [await call.read(user, path) for user, path in wanted]
@@ -399,3 +409,16 @@ async def _use_version_5(call: Caller, clock: Clock, names: dict[str, str]) -> N
     names["dan"] = (await call.post("", "/auth/register", {"login": "dan", "password": PASSWORD}))["id"]
     await call.log_in("dan")
     await call.post("dan", "/bookings", _place(clock, "A7", 5))
+
+
+async def _use_version_10(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    """Create a plan that has not started, and a deleted group that owes two days."""
+    names["day20"], names["day21"] = _date(clock, 20), _date(clock, 21)
+    plan = {"unit": "day", "amount": 5, "repeat": "monthly", "starts_on": names["day20"]}
+    await call.post(ADMIN_LOGIN, "/admin/passes", {"user_id": names["ada"], **plan})
+    await call.post(ADMIN_LOGIN, "/admin/groups", {"id": "lodgers", "name": "Lodgers"})
+    await call.post(ADMIN_LOGIN, "/admin/groups/lodgers/members", {"add": [names["bob"]]})
+    await call.post(ADMIN_LOGIN, "/admin/passes", {"group_id": "lodgers", **plan})
+    for days in (20, 21):
+        names["owed"] = (await call.post("bob", "/bookings", _place(clock, "P1", days, 10, "loft")))["id"]
+    await call.post(ADMIN_LOGIN, "/admin/groups/lodgers", method="DELETE")
