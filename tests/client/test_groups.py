@@ -79,6 +79,18 @@ def test_retention_period_is_set_per_space_not_per_group(deskraft: Shell, node: 
     )
 
 
+def test_changed_group_policy_keeps_its_precedence(deskraft: Shell, node: FakeNode) -> None:
+    """A member of several groups gets the policy that the space lists first."""
+    stored = [{"group": {"id": name, "name": name}, "policy": {"gap_minutes": 5}} for name in ("a", "b")]
+    node.on(f"GET {HQ}", ok(MANAGED | {"space": MANAGED["space"] | {"group_policies": stored}}))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    for group, order in (("a", ["a", "b"]), ("c", ["a", "b", "c"])):
+        stdout_of(deskraft("space", "policy", "hq", "--group", group, "--gap-minutes", "9"))
+        sent = node.asked(f"PATCH {HQ}")[-1].body["group_policies"]
+        assert [entry["group"] for entry in sent] == order
+        assert sent[order.index(group)]["policy"] == {"gap_minutes": 9}
+
+
 def test_group_and_user_limits_are_set_and_cleared(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
     node.on(f"PATCH {HQ}", ok(space_change()))

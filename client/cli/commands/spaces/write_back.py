@@ -26,13 +26,18 @@ def entry_named(entries: list[Json], key: str, name: str) -> Json:
 
 
 def with_limits(entries: list[Json], key: str, name: str, changes: Mapping[str, object]) -> list[Json]:
-    """Return the policies with that of `name` changed and last, or removed if there are no changes."""
-    others = [entry for entry in entries if entry[key] != name]
-    if not changes:
-        return others
-    entry = entry_named(entries, key, name)
-    policy = entry.get("policy") or msgspec.to_builtins(NO_LIMITS)
-    return [*others, entry | {"policy": policy | dict(changes)}]
+    """Return the policies with that of `name` changed, or removed if there are no changes.
+
+    A policy keeps its position and a new one comes last, because the first group that matches a user applies.
+    """
+    by_name = {entry[key]: entry for entry in entries}
+    if changes:
+        entry = entry_named(entries, key, name)
+        policy = entry.get("policy") or msgspec.to_builtins(NO_LIMITS)
+        by_name[name] = entry | {"policy": policy | dict(changes)}
+    else:
+        by_name.pop(name, None)
+    return list(by_name.values())
 
 
 def without_unset(fields: Json, *off_if_empty: str) -> Json:
