@@ -56,11 +56,14 @@ class Membership(BaseClient):
         """Promote a learner to a voter. Raises Refused: "not-caught-up", "too-many-voters", "change-pending"."""
         return await self._write(f"{_member_path(member_id)}/promote", {}, Changed, signed=True, key=key)
 
-    async def remove_member(self, member_id: str, *, key: str | None = None) -> Changed:
+    async def remove_member(self, member_id: str, *, moves_to: str = "", key: str | None = None) -> Changed:
         """Remove a node from the cluster. Raises Refused: "would-lose-quorum", "change-pending", "unknown-member" (also if it
         was already removed).
+
+        If you will add the node again, give its new addresses as `moves_to`, "RAFT,API". A backup from between then has the node.
         """
-        call = Call("DELETE", _member_path(member_id), key=key or self.make_key())
+        query = {"moves_to": moves_to} if moves_to else {}
+        call = Call("DELETE", _member_path(member_id), query, key=key or self.make_key())
         return decoded(await self._decided(call, signed=True), Changed)
 
     async def replace_member(

@@ -46,13 +46,15 @@ class RecordedTarget(Struct, frozen=True, omit_defaults=True):
     """The target of an action, pinned at its first request.
 
     `entry` is the log index of the latest membership configuration. `disk` is the member's disk incarnation, or "" if it has
-    none. `known` is true if the member existed. `leader` is the id of the leader at that time.
+    none. `known` is true if the member existed. `leader` is the id of the leader at that time. `moves_to` has the
+    addresses at which a removed member is to be added again (see `deskraft.offline.unfinished_moves`).
     """
 
     entry: int = 0
     disk: str = ""
     known: bool = False
     leader: str = ""
+    moves_to: str = ""
 
 
 @dataclass(frozen=True)

@@ -25,12 +25,10 @@ from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, ConfigurationAt
 from deskraft.node.storage import delivered_data
+from deskraft.offline.unfinished_moves import REMOVAL, with_moving_members
 from deskraft.operating_system import sync_directory_of
 from deskraft.statemachine.state import State
 from deskraft.wire.learners import TWO_VOTERS, stays_learner
-
-# The audit record that precedes every removal. The record of its completion may be missing.
-_REMOVAL = "asked-to-remove-member"
 
 
 class NewMembers:
@@ -53,10 +51,11 @@ class NewMembers:
         self._stored = Configuration("", ())
         self._folders: dict[str, MemberFolder] = {}
 
-    def addresses(self, stored: Configuration) -> Mapping[str, NodeAddress]:
+    def addresses(self, stored: Configuration, state: State) -> Mapping[str, NodeAddress]:
         """Return the new members' addresses by id. Exits with status 2 for an invalid `--host`."""
         if self._source != "stored":
             return self._config.nodes
+        stored = with_moving_members(stored, state)
         if unknown := sorted(self._hosts.keys() - stored.by_id.keys()):
             context.fail(f"--host: there is no node {unknown[0]}; known: {', '.join(stored.by_id)}")
         try:
@@ -78,8 +77,8 @@ class NewMembers:
 
     def choose(self, stored: Configuration, state: State, survivors: Collection[str] = ()) -> Config:
         """Return the configuration with the new members and the place for their data. Raises StorageError; nothing is written."""
-        nodes = dict(self.addresses(stored))
-        self._stored = stored
+        nodes = dict(self.addresses(stored, state))
+        stored = self._stored = with_moving_members(stored, state)
         if self._source is None:
             self._refuse_outdated_list(state, survivors)
         if self._source == "stored":
@@ -103,7 +102,7 @@ class NewMembers:
 
     def _refuse_outdated_list(self, state: State, survivors: Collection[str]) -> None:
         listed = self._config.nodes.keys()
-        removed = {record.subject for record in state.audit if record.what == _REMOVAL}
+        removed = {record.subject for record in state.audit if record.what == REMOVAL}
         # Once the audit log has evicted records, any id that is not a member may be that of a removed one.
         is_complete = len(state.audit) == state.audit.count
         retired = listed - self._stored.by_id.keys()

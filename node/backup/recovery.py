@@ -138,7 +138,7 @@ def best_survivor(
     skip: Collection[Position] = (),
     resume: bool = False,
     may_leap: bool = False,
-    new_addresses: Callable[[Configuration], Mapping[str, NodeAddress]] = lambda _: {},
+    new_addresses: Callable[[Configuration, State], Mapping[str, NodeAddress]] = lambda *_: {},
 ) -> tuple[list[Examined], Survivor]:
     """Replay and verify the folders of stopped members, and choose the best survivor. The folders are not modified.
 
@@ -185,7 +185,7 @@ def best_survivor(
     if resume:
         return examined, _resuming(survivor, examined)
     voters = survivor.members.voters
-    moved = moved_members(survivor.members, new_addresses(survivor.members))
+    moved = moved_members(survivor.members, new_addresses(survivor.members, survivor.state))
     in_place = [id_ for id_ in voters if id_ not in survivor.lost and id_ not in moved]
     if len(in_place) < survivor.members.majority or skipped:
         return examined, survivor

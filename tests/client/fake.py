@@ -161,6 +161,12 @@ def cluster(node_id: str, apis: Sequence[str], leader: str | None = "n1", **chan
     return body | changed
 
 
+def voting_cluster(node_id: str, apis: Sequence[str]) -> dict[str, Any]:
+    """Build the same body as an administrator gets it, with a vote for each member."""
+    body = cluster(node_id, apis)
+    return body | {"members": [member | {"voter": True} for member in body["members"]]}
+
+
 def free_url() -> str:
     """Return a loopback URL with no listener."""
     return f"http://127.0.0.1:{free_port()}"

@@ -13,7 +13,7 @@ from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.cluster import indexing
 from deskraft.client.cli.commands.cluster import members as operating
 from deskraft.console import main
-from tests.client.fake import FakeNode, cluster, free_url, ok, problem
+from tests.client.fake import FakeNode, cluster, free_url, ok, problem, voting_cluster
 from tests.client.support.shell import Shell
 
 MEMBERS = "/api/v1/cluster/members"
@@ -23,12 +23,13 @@ ADD = ("add", "n4", "--raft", "h4:7001", "--api", "h4:8001")
 
 
 @pytest.fixture
-def deskraft(shell: Shell, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Shell:
+def deskraft(shell: Shell, node: FakeNode, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Shell:
     """Return a CLI runner logged in as the administrator, with shortened timeouts and polling intervals."""
     monkeypatch.chdir(tmp_path)  # The commands look for cluster.yml in the working directory.
     monkeypatch.setattr(operating, "PENDING_SECONDS", 0.05)
     monkeypatch.setattr(operating, "ASK_AGAIN_SECONDS", 0.01)
     monkeypatch.setattr(operating, "SNAPSHOT_SECONDS", 0.05)
+    node.on("GET /api/v1/cluster", ok(voting_cluster("n1", [node.url.removeprefix("http://")])))
     assert shell("login", "admin").exit_code == 0
     return shell
 
@@ -159,7 +160,7 @@ def test_removing_or_replacing_member_waits_until_others_have_indexed_their_arch
     call = f"DELETE {MEMBERS}/n2" if command == "remove" else f"POST {MEMBERS}/n2/replace"
     node.on(
         "GET /api/v1/cluster",
-        ok(cluster("n1", [url.removeprefix("http://") for url in (node.url, free_url())])),
+        ok(voting_cluster("n1", [url.removeprefix("http://") for url in (node.url, free_url())])),
     )
     node.on(call, DONE)
     result = deskraft("cluster", command, "n2")
@@ -180,13 +181,14 @@ def test_moving_member_removes_it_and_adds_it_at_new_addresses(deskraft: Shell, 
     """Moving to the current addresses does nothing, and an address of another member is rejected."""
     gone = free_url().removeprefix("http://")
     members = [node.url.removeprefix("http://"), gone]
-    node.on("GET /api/v1/cluster", ok(cluster("n1", members)))
+    node.on("GET /api/v1/cluster", ok(voting_cluster("n1", members)))
     node.on(f"DELETE {MEMBERS}/n2", DONE)
     node.on(f"POST {MEMBERS}", DONE)
     result = deskraft("cluster", "move", "n2", "--raft", "h2:7001", "--api", "h2:8001")
     assert (
         result.exit_code == 0 and "n2 is now registered at h2:7001 (peers) and h2:8001 (API)" in result.stdout
     )
+    assert node.asked(f"DELETE {MEMBERS}/n2")[0].query == {"moves_to": "h2:7001,h2:8001"}
     assert node.asked(f"POST {MEMBERS}")[0].body == {"id": "n2", "raft": "h2:7001", "api": "h2:8001"}
     result = deskraft("cluster", "move", "n2", "--raft", "127.0.0.1:7002", "--api", gone)
     assert (result.exit_code, result.stdout.splitlines()[0]) == (0, "n2 has these addresses already.")

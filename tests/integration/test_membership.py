@@ -18,6 +18,7 @@ from click.testing import CliRunner
 
 from deskraft.client.models import Cluster, Member
 from deskraft.console import main
+from deskraft.offline.unfinished_moves import REMOVAL
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
@@ -215,6 +216,9 @@ async def test_member_moves_to_new_addresses_under_load(tmp_path: Path) -> None:
             await wait_for_voters(cluster, "n1", "n2", "n3")
             await load.progress(SOME_ANSWERS)
         assert "already" in await operator.done("cluster", "move", leader.id, "--raft", raft, "--api", api)
+        records = json.loads(await operator.done("audit", "--json"))["items"]
+        (removal,) = [record for record in records if record["what"] == REMOVAL]
+        assert json.loads(removal["detail"])["moves_to"] == f"{raft},{api}"  # A restore relies on it.
         cluster.assert_no_traceback()
 
 

@@ -56,12 +56,18 @@ def edit_config(old: str, new: str) -> None:
 
 
 def restore(
-    stored: Configuration, options: str = "", removed: tuple[str, ...] = (), evicted: bool = False
+    stored: Configuration,
+    options: str = "",
+    removed: tuple[str, ...] = (),
+    evicted: bool = False,
+    records: tuple[tuple[str, str, str], ...] = (),
 ) -> Result:
     world = World()
     world.booked()
     for position, member_id in enumerate(removed):
         audit.record(world.state, world.state.index, position, "root", "asked-to-remove-member", member_id)
+    for position, record in enumerate(records, start=len(removed)):
+        audit.record(world.state, world.state.index, position, "root", *record)
     audit.record(world.state, world.state.index, 9, "root", "user-blocked", "bob")
     while evicted and len(world.state.audit) > 1:
         world.state.audit.evict_one()
@@ -140,9 +146,41 @@ def test_recovery_keeps_learner() -> None:
     assert load_join_file(Path("members/n4"), "n4").learner
 
 
-def test_backup_from_middle_of_move_warns_of_two_voters() -> None:
-    stdout = restore(members(1, 2), "--members stored", removed=("n3",)).stdout
-    assert "only two voters" in stdout and "If n3 was being moved" in stdout
+def move_began(node_id: str) -> tuple[str, str, str]:
+    return "asked-to-remove-member", node_id, json.dumps({"known": True, "moves_to": "new:7001,new:8001"})
+
+
+@pytest.mark.parametrize(("count", "is_learner"), [(3, False), (4, True), (5, False)])
+def test_backup_from_middle_of_move_has_node_at_its_new_address(count: int, is_learner: bool) -> None:
+    last = f"n{count}"
+    result = restore(members(*range(1, count)), "--members stored --out members", records=(move_began(last),))
+    assert result.exit_code == 0 and "two voters" not in result.stdout
+    assert loaded(f"members/{last}/{last}.data")[0][-1] == (last, "new:8001", False)
+    assert load_join_file(Path("members", last), last).learner == is_learner
+
+
+def test_node_from_middle_of_move_can_get_another_host() -> None:
+    assert restore(members(1, 2), "--host n3=other --out members", records=(move_began("n3"),)).exit_code == 0
+    assert load_join_file(Path("members/n3"), "n3").address.api == "other:8001"
+
+
+@pytest.mark.parametrize(
+    "later",
+    [
+        ("asked-to-remove-member", "n3", "{}"),
+        ("member-added", "n2", "{}"),  # The operator gave up the move, and added another node instead.
+        ("cluster-restored", "", ""),
+    ],
+)
+def test_cluster_that_has_two_nodes_on_purpose_is_restored_with_warning(later: tuple[str, str, str]) -> None:
+    result = restore(members(1, 2), "--members stored", records=(move_began("n3"), later))
+    assert "only two voters" in result.stdout and sorted(os.listdir("data")) == ["n1", "n2"]
+    assert "If n3 was being moved" in result.stdout  # Nodes of 0.9.0 record no new addresses.
+
+
+def test_refused_move_leaves_node_at_its_old_address() -> None:
+    assert restore(members(1, 2, 3), "--members stored", records=(move_began("n3"),)).exit_code == 0
+    assert loaded("data/n3")[0][-1] == ("n3", "h3:8001", True)
 
 
 def test_interrupted_restore_has_named_nodes_and_says_what_to_delete(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -21,8 +21,9 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import AddMemberBody, ReplaceBody, TransferBody
 from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.endpoint import Parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.node.config.cluster_file import member_address
@@ -47,6 +48,9 @@ CHANGE_PROBLEMS = (
     "change-refused",
 )
 
+# The longest `moves_to` of a removal. With the other fields, it must fit into the detail of an audit record.
+MAX_MOVES_TO_CHARACTERS = 440
+
 _RECORDS: dict[ChangeKind, tuple[str, str]] = {
     "add": ("asked-to-add-member", "member-added"),
     "promote": ("asked-to-promote-member", "member-promoted"),
@@ -58,6 +62,25 @@ audit = logging.getLogger("deskraft.audit")
 
 
 ROUTES = Routes()
+
+
+def _parse_moves_to(text: str) -> str:
+    raft, _, api = text.partition(",")
+    if len(text) > MAX_MOVES_TO_CHARACTERS:
+        raise parameter_error("moves_to", f"must have {MAX_MOVES_TO_CHARACTERS} characters at most")
+    try:
+        address = member_address("any", raft, api)
+    except ConfigValueError as error:
+        raise parameter_error("moves_to", f"must be two addresses, RAFT,API: {error.text}") from None
+    return f"{address.raft},{address.api}"
+
+
+MOVES_TO = Parameter(
+    "moves_to",
+    "The addresses `RAFT,API` at which the node will be added again. A backup from before that addition then has the node.",
+    {"type": "string", "maxLength": MAX_MOVES_TO_CHARACTERS},
+    _parse_moves_to,
+)
 
 
 @ROUTES.post(
@@ -115,6 +138,7 @@ async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     "/api/v1/cluster/members/{id}",
     "Remove a node",
     {200: ChangeView},
+    query=(MOVES_TO,),
     problems=("unknown-member", "would-lose-quorum", "change-pending", "change-refused", "forbidden"),
     step_up="node",
 )
@@ -217,7 +241,10 @@ async def _change(context: RequestContext, user: User, body: Body, change: Chang
     member = next((candidate for candidate in status.members if candidate.id == change.member_id), None)
     disk = change.disk or (member and member.incarnation) or ""
     target = RecordedTarget(
-        status.configuration_index, disk if change.kind == "replace" else "", member is not None
+        status.configuration_index,
+        disk if change.kind == "replace" else "",
+        member is not None,
+        moves_to=context.query.get("moves_to", ""),
     )
 
     async def carry_out(target: RecordedTarget) -> ChangeView:

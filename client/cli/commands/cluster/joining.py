@@ -17,6 +17,7 @@ import msgspec
 
 from deskraft.client.cli import context, terminal
 from deskraft.client.cli.context import AnyCommand
+from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import Changed, Cluster
 from deskraft.wire.learners import TWO_VOTERS, stays_learner
 
@@ -89,12 +90,12 @@ class Joining:
     _folder: Folder | None = None
     _servers: str = ""
 
-    def prepare(self, *, is_new: bool = False) -> Cluster:
+    def prepare(self, explain: Callable[[Refused], None], *, is_new: bool = False) -> Cluster:
         """Check the folder's sources, choose the member's role, print both results, and return the cluster's status.
 
         With `is_new`, a member that has never run gets a vote unless an option or its earlier folder denies it.
         """
-        cluster = context.run(self._read_cluster)
+        cluster = context.run(self._read_cluster, explain)
         try:
             self._folder = self._checked_folder(cluster)
         except InvalidFileError as error:
@@ -111,10 +112,18 @@ class Joining:
     async def _read_cluster(self, client: Client) -> Cluster:
         from deskraft.client._session import not_logged_in  # It loads aiohttp, which `--help` does not need.
 
-        if client.session is None:  # The public status does not say who votes.
+        if client.session is None:
             raise not_logged_in()
         self._servers = ",".join(client.servers)
-        return await client.cluster()
+        cluster = await client.cluster()
+        if not _names_voters(cluster):
+            # A node that does not accept the session gives the public status. An administrator's read waits for the
+            # session's renewal, or raises the real reason.
+            await client.fetch("/api/v1/admin/settings", {})
+            cluster = await client.cluster()
+        if not _names_voters(cluster):
+            raise NoNodeAnswers({}, f"{cluster.node_id} did not say which nodes vote; nothing was changed")
+        return cluster
 
     def _checked_folder(self, cluster: Cluster) -> Folder:
         config = self.config or Path("cluster.yml")
@@ -184,6 +193,10 @@ class Joining:
         """Exit if an option asked for the folder. Otherwise the command also works on a machine without cluster.yml."""
         if self.config or self.out or self.learner is not None:
             context.fail(message)
+
+
+def _names_voters(cluster: Cluster) -> bool:
+    return all(member.voter is not None for member in cluster.members)
 
 
 def _voters(cluster: Cluster) -> set[str]:
