@@ -298,21 +298,22 @@ def adjust(transaction: Transaction, actor_id: str, item: Adjustment) -> LedgerL
 
 
 def _month_to_correct(account: PassAccount, last_day: int) -> Lot | None:
-    """Return the lot of the plan's month that ends on `last_day`, or of any month if that is NO_DATE.
+    """Return the lot of the plan's month that ends on `last_day`, or of the current month if that is NO_DATE.
 
+    Earlier months can have lots too, such as an extended refund. After a stop, the current month is the one that began last.
     A month that is used up has no lot, so a pack that ends with the month stands in for it.
     """
-    for lot in account.lots:
-        if not lot.is_pack and last_day in (NO_DATE, lot.valid_until):
-            return lot
-    plan = account.plan
-    if plan is None or plan.pending:
+    plan = None if account.plan is None or account.plan.pending else account.plan
+    if plan is not None and last_day == NO_DATE:
+        last_day = plan.renews_on - 1
+    months = [lot for lot in account.lots if not lot.is_pack and last_day in (NO_DATE, lot.valid_until)]
+    if months:
+        return max(months, key=lambda lot: lot.valid_from)
+    if plan is None or last_day != plan.renews_on - 1:
         return None
     month = current_lot(plan)
-    if last_day not in (NO_DATE, month.expires_on):
-        return None
     if plan.own_month and not account.amount_of(month):
-        return replace(month, expires_on=NO_DATE, valid_until=month.expires_on)
+        return replace(month, expires_on=NO_DATE, valid_until=last_day)
     return month
 
 

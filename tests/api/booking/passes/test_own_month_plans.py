@@ -293,6 +293,28 @@ async def test_hours_that_are_added_to_a_used_month_expire_with_it(hourly, pays_
     assert await lots(hourly) == [2]
 
 
+@pytest.mark.parametrize("is_stopped", [False, True])
+async def test_correction_of_the_month_spares_a_refund_that_outlasts_the_month_before(sold, is_stopped):
+    await sold.book(20, slots=2)
+    await close_day(sold, 20, "cancel")
+    await sold.go_to(APRIL, 9)
+    if is_stopped:
+        await stop(sold)
+    assert await lots(sold) == [2, 10]
+    assert (await correct(sold, -1, applies_to="month")).status == 201
+    assert await lots(sold) == [2, 9]
+
+
+async def test_correction_of_a_used_month_spares_the_month_of_a_stopped_plan(sold):
+    await stop(sold)
+    await sold.go_to(10, 9)
+    await sold.grant(2, **PLAN)
+    await sold.book(APRIL, slots=2)
+    await expect_problem(await correct(sold, -1, applies_to="month"), 409, "balance-too-low")
+    assert (await correct(sold, 3, applies_to="month")).status == 201
+    assert await lots(sold) == [10, 3]
+
+
 async def test_later_pack_pays_for_a_booking_that_is_not_covered_only_when_it_is_booked_again(sold):
     booking = await sold.book(APRIL, slots=4)
     await stop(sold)
