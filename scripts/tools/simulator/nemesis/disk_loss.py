@@ -78,13 +78,17 @@ class Loss:
     def _lose_disks(self) -> dict[str, data_directory.Opened]:
         """Wipe a random set of disks, and return the contents of the surviving disks with non-empty logs, by member id."""
         world, rng = self._world, self._rng
-        victims = rng.sample(world.ids, 1 + rng.randrange(len(world.ids)))
+        victims = set(rng.sample(world.ids, 1 + rng.randrange(len(world.ids))))
         left = {id_: opened for id_, opened in self._contents().items() if id_ not in victims}
-        if left and not any(id_ in world.initial_ids for id_ in left):
-            victims, left = list(world.ids), {}
+        joined = set(world.ids) - set(world.initial_ids)
+        if not left:
+            # Even with an empty log, a member that joined later knows the old disks, and refuses new ones.
+            victims |= joined
+        elif joined.issuperset(left):
+            victims, left = set(world.ids), {}
         for node_id in sorted(victims):
             world.nodes[node_id].lose_disk()
-        world.faults.stay_down.update(set(victims) - set(world.initial_ids))
+        world.faults.stay_down.update(victims & joined)
         world.faults.kinds["lost_disks"] += len(victims)
         world.note(f"the disks of {sorted(victims)} are lost")
         return left
