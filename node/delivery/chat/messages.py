@@ -14,6 +14,7 @@ from deskraft.node.delivery import localization
 from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.delivery.localization import Language, Reader
 from deskraft.node.delivery.mail.content import plain
+from deskraft.node.delivery.visits import as_early_end
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import (
     Booking,
@@ -56,6 +57,7 @@ def has_message(event: Event) -> bool:
 
 def line_about(event: Event, state: State, language: Language) -> str | None:
     """Return the chat message for an event, or None if the event has none."""
+    event = as_early_end(state, event)
     labels = _WORDS.get(type(event))
     booking: Booking | None = getattr(event, "booking", None)
     if labels is None or booking is None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import UTC, datetime
 from typing import Any
 
@@ -13,6 +14,8 @@ from standardwebhooks.webhooks import Webhook
 from deskraft.api.app import SERVICES
 from deskraft.api.auth.key_upkeep import maintain_keys
 from deskraft.node.config.keyring import Keyring
+from deskraft.node.delivery.chat.messages import line_about
+from deskraft.statemachine.booking.bookings.model import BookingCancelled
 from scripts.tools.servers.receiver import Received, hang, receiving, responding
 from tests.api.conftest import (
     HOOK_HOST,
@@ -20,7 +23,9 @@ from tests.api.conftest import (
     Node,
     expect_problem,
 )
-from tests.api.support.paths import WEBHOOKS
+from tests.api.support.accounts import id_of
+from tests.api.support.bookings import create_booking
+from tests.api.support.paths import BOOKINGS, WEBHOOKS
 
 
 async def create(node: Node, token: str, url: str = HOOK_URL, **given: Any) -> dict[str, Any]:
@@ -208,6 +213,18 @@ async def test_chat_webhook_sends_test_event_as_chat_message(webhook_node: Node)
             "delivered"
         ]
         assert json.loads(receiver.received[0].body) == {"text": "Deskraft: это проверка."}
+
+
+async def test_chat_says_that_the_booking_of_a_person_who_has_left_ended_early(node: Node) -> None:
+    booking = await create_booking(node, await node.user(), slots=3)
+    node.replica.set_clock("2026-12-01T10:20:00+03:00")
+    admin = await node.admin()
+    assert (await node.post(f"{BOOKINGS}/{booking['id']}/free", {}, admin)).ok
+    state = node.replica.state
+    event = BookingCancelled(state.bookings.by_id[booking["id"]], await id_of(node, admin), state.now_ms)
+    assert re.fullmatch(
+        "Ended early: Desk A1, .* 10:00–11:00 .* ← .* 10:00–13:00 .*", line_about(event, state, "en")
+    )
 
 
 async def test_chat_webhook_url_is_stored_encrypted(webhook_node: Node) -> None:
