@@ -1,9 +1,12 @@
 """Authorisation of reads. It uses the role from `acting_user`, which may be lower than the user's stored role.
 
-The state machine's own helpers know of that lower role only while a command is applied, so a read must not rely on them.
+The state machine's own helpers know of that lower role only while a command is applied, and in the state that `without_role`
+returns. `RequestContext.read_state` returns that state, so a preview follows the same rules as the request that it foretells.
 """
 
 from __future__ import annotations
+
+from typing import Any, cast
 
 from msgspec.structs import replace
 
@@ -26,6 +29,24 @@ def as_authenticated(state: State, user: User, session_id: str) -> User:
     if user.role == "admin" and (token := state.accounts.tokens.get(session_id)) and not token.has_role:
         return replace(user, role="user")
     return user
+
+
+class _Overlay:
+    """A live view of an object in which some attributes have other values."""
+
+    def __init__(self, base: object, **attributes: object) -> None:
+        vars(self).update(attributes, _base=base)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(vars(self)["_base"], name)
+
+
+def without_role(state: State, user_id: str) -> State:
+    """Return a view of the state in which the rules treat this administrator as a member.
+
+    The state itself must not change, because entries are applied while a read waits.
+    """
+    return cast("State", _Overlay(state, accounts=_Overlay(state.accounts, without_role=user_id)))
 
 
 def acts_as_staff(state: State, user: User, space_id: str) -> bool:
