@@ -76,6 +76,7 @@ async def test_cancelling_a_meeting_at_its_door_asks_first(node: Node, open_page
     await page.get_by_role("button", name="Cancel meeting").click()
     confirm = page.locator("dialog").get_by_role("button", name="Cancel meeting")
     await expect(confirm).to_be_visible()
+    await expect(page.get_by_role("button", name="Keep as is")).to_be_visible()
     assert node.replica.state.bookings.by_id[booking["id"]].status == "confirmed"
     await confirm.click()
     await expect(page.locator("[data-act=cancel]")).to_have_count(0)
