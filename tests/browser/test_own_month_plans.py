@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.api.support.accounts import id_of
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked, called, own_screen
@@ -64,10 +66,13 @@ async def test_book_shows_what_is_left_for_the_chosen_date(node, open_page):
     await expect(line).to_have_text("For 2 December, you have 4 h of desk time left.")
 
 
-async def test_staff_take_back_a_pack_and_leave_the_plans_month(node, open_page):
+@pytest.mark.parametrize(("expires_on", "dates"), [(None, "No expiry"), ("2026-11-30", "")])
+async def test_staff_take_back_a_pack_and_leave_the_plans_month(node, open_page, expires_on, dates):
+    """The second pack expires with the month, as the month of an any-date plan does."""
     alice = await sell_hours(node)
     grant = {"user_id": await id_of(node, alice), "unit": "desk_hour", "amount": 10}
-    for terms in {"repeat": "monthly", "pays_for": "own-month", "amount": 20}, {}:
+    plan = {"repeat": "monthly", "pays_for": "own-month", "amount": 20, "renews_on": "2026-12-01"}
+    for terms in plan, {"expires_on": expires_on}:
         await called(node, await node.admin(), "/api/v1/admin/passes", grant | terms)
     page = await open_desk(node, open_page, language="en")
     await page.get_by_role("link", name="Passes").click()
@@ -76,7 +81,7 @@ async def test_staff_take_back_a_pack_and_leave_the_plans_month(node, open_page)
     await page.locator("dialog [name=amount]").fill("10")
     await page.locator("dialog [name=reason]").fill("A mistake")
     await expect(page.get_by_role("radio", checked=True)).to_have_count(0)
-    await page.get_by_role("radio", name="Pack: 10 h of desk time · No expiry").check()
+    await page.get_by_role("radio", name=f"Pack: 10 h of desk time · {dates}").check()
     await assert_accessible(page)
     await submit_dialog(page)
     await expect(row).to_contain_text("20 h of desk time" + "For dates until")
@@ -115,3 +120,5 @@ async def test_page_says_what_a_group_owes_before_and_after_it_is_deleted(node, 
     await page.evaluate(f"location.hash = '#/desk?space=hq&date={MONDAY}'")
     await page.locator(".desk-seats").get_by_role("button", name="alice").click()
     await expect(page.locator("dialog .warn")).to_contain_text("will be invoiced")
+    await page.locator("dialog").get_by_role("button", name="Cancel").click()
+    await expect(page.get_by_role("button", name="Keep as is")).to_be_visible()

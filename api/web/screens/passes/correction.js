@@ -12,7 +12,9 @@ import { holderOf, holderText, termsText } from "./parts.js";
 /** Return the parts of a balance, as {text, terms}. `terms` are the fields by which a correction names the part. */
 function partsOf({ lots, plan, unit }) {
   const lastDay = plan && !plan.starts_on && daysAfter(plan.renews_on, -1);
-  const isMonth = (lot) => Boolean(lot.valid_from) || lot.expires_on === lastDay;
+  // The month of an any-date plan has no first date, so only its expiry tells it from a pack.
+  const isMonth = (lot) =>
+    Boolean(lot.valid_from) || (plan?.pays_for === "any-date" && lot.expires_on === lastDay);
   const part = (kind, lot, terms) => {
     const name = translate(`passes.part.${kind}`, { amount: amountText(lot.amount, unit) });
     const text = `${name} · ${termsText(lot) || translate("passes.noExpiry")}`;
