@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import os
 import sysconfig
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -74,7 +74,9 @@ READS_SINCE_10 = {
     "bob": ("/bookings/{owed}",),
     ADMIN_LOGIN: ("/admin/reports/people?from={day20}&to={day21}",),
 }
-READS_BY_VERSION = {1: READS, 2: READS_SINCE_2, 3: READS_SINCE_3, 4: READS_SINCE_4, 5: READS_SINCE_5, 10: READS_SINCE_10}
+READS_BY_VERSION: dict[int, Mapping[str, tuple[str, ...]]] = {
+    1: READS, 2: READS_SINCE_2, 3: READS_SINCE_3, 4: READS_SINCE_4, 5: READS_SINCE_5, 10: READS_SINCE_10,
+}
 LOFT = {
     "id": "loft", "name": "Loft", "timezone": "UTC", "opens": "00:00", "closes": "24:00", "slot_minutes": 30,
     "seats": [{"id": "L1"}, {"id": "L2"}],
