@@ -35,6 +35,7 @@ REDIAL_SECONDS = (0.05, 0.2)
 OUTDATED_AFTER_FAILURES = 3
 # (initial, maximum) redial delay after a refusal; the delay doubles with each refusal.
 REFUSED_REDIAL_SECONDS = (0.2, 2.0)
+LATE_CLOSE_SHARE = 0.5  # A handshake that is closed after this share of its time has timed out at the listener.
 
 # The errors of a TLS attempt to a member without TLS. Release 0.2.0 causes a timeout, because it waits for the rest of a hello.
 _NO_TLS = (ssl.SSLError, ConnectionResetError, ConnectionAbortedError, TimeoutError)
@@ -267,12 +268,18 @@ def _spawn(coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
 
 
 async def _until_closed(link: DialledLink) -> bool:
-    """Wait until the link closes, or close it if its handshake times out. Return whether the handshake timed out."""
+    """Wait until the link closes, or close it if its handshake times out. Return whether the handshake timed out.
+
+    The listener has the same timeout, and may close first. A refusal takes one round trip, so a late close counts as a timeout.
+    """
+    loop = asyncio.get_running_loop()
+    late_at = loop.time() + HANDSHAKE_SECONDS * LATE_CLOSE_SHARE
     try:
         await asyncio.wait([link.closed], timeout=HANDSHAKE_SECONDS)
         if link.verdict is not None:
             await asyncio.wait([link.closed])
-        return not link.closed.done()
+            return False
+        return loop.time() >= late_at
     finally:
         link.abort()
 

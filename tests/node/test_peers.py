@@ -92,24 +92,30 @@ async def test_both_ends_report_a_refusal_until_they_are_linked(net: Net) -> Non
 
 @pytest.mark.system
 @pytest.mark.parametrize(
-    ("closes", "words"), [(True, "closed our handshake"), (False, "leaves our handshake open")]
+    ("closes_after_seconds", "words"),
+    [
+        (0.0, "closed our handshake"),
+        (60.0, "leaves our handshake open"),
+        # The listener's own timeout may come just before the dialler's, if the hello is lost.
+        (HANDSHAKE_SECONDS * 0.9, "leaves our handshake open"),
+    ],
 )
 @pytest.mark.usefixtures("skipped_waits")
 async def test_log_distinguishes_hung_handshake_from_closed_one(
-    net: Net, caplog: pytest.LogCaptureFixture, closes: bool, words: str
+    net: Net, caplog: pytest.LogCaptureFixture, closes_after_seconds: float, words: str
 ) -> None:
     """An operator should not suspect a wrong secret when the real cause is a hung process or packet loss."""
     kept: list[asyncio.StreamWriter] = []
 
     async def listener(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         kept.append(writer)
-        if closes:
-            writer.close()
+        asyncio.get_running_loop().call_later(closes_after_seconds, writer.close)
 
     server = await asyncio.start_server(listener, *net.addresses["n1"])
     two = await net.end("n2")
-    await until(lambda: words in caplog.text)
+    await until(lambda: "our handshake" in caplog.text)
     assert caplog.text.count("our handshake") == caplog.text.count(words)
+    assert (("n2", "n1", "closed") in two.failures()) == words.startswith("closed")
     await two.close()
     for writer in kept:
         writer.close()
