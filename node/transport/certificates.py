@@ -28,6 +28,7 @@ from deskraft.operating_system import shell_word
 WARN_SECONDS = 14 * 86_400
 # Limit on the round trips of the TLS handshake that a node runs with itself to test its certificate.
 MAX_FLIGHTS = 4
+_DATE_ERRORS = (9, 10)  # OpenSSL's X509_V_ERR_CERT_NOT_YET_VALID and X509_V_ERR_CERT_HAS_EXPIRED.
 
 log = logging.getLogger("deskraft.certificates")
 
@@ -194,7 +195,9 @@ def _refused_because(server: Context, client: Context, host: str) -> str:
             except ssl.SSLWantReadError:
                 continue
             except ssl.SSLCertVerificationError as error:
-                return error.verify_message
+                if error.verify_code not in _DATE_ERRORS:
+                    return error.verify_message
+                return f"{error.verify_message} by this host's clock, {datetime.now(UTC):%Y-%m-%d %H:%M} UTC"
             except ssl.SSLError as error:
                 return str(error.reason)
     return ""

@@ -35,7 +35,11 @@ REDIAL_SECONDS = (0.05, 0.2)
 OUTDATED_AFTER_FAILURES = 3
 # (initial, maximum) redial delay after a refusal; the delay doubles with each refusal.
 REFUSED_REDIAL_SECONDS = (0.2, 2.0)
-LATE_CLOSE_SHARE = 0.5  # A handshake that is closed after this share of its time has timed out at the listener.
+LATE_CLOSE_SHARE = (
+    0.5  # A handshake that is closed after this share of its time has timed out at the listener.
+)
+# Extra time to connect with TLS, so that the TLS timeout comes first. Its ConnectionAbortedError shows that the port is open.
+TLS_CONNECT_SECONDS = 0.5
 
 # The errors of a TLS attempt to a member without TLS. Release 0.2.0 causes a timeout, because it waits for the rest of a hello.
 _NO_TLS = (ssl.SSLError, ConnectionResetError, ConnectionAbortedError, TimeoutError)
@@ -181,7 +185,9 @@ class Dialling:
     async def _connect(self, route: Route, certificate: Certificate | None) -> DialledLink:
         """Open a connection, which starts the peer handshake. Raises OSError."""
         options: dict[str, Any] = {}
+        seconds = HANDSHAKE_SECONDS
         if certificate is not None:
+            seconds += TLS_CONNECT_SECONDS
             options = {
                 "ssl": certificate.client,
                 "server_hostname": route.host,
@@ -190,7 +196,7 @@ class Dialling:
         loop = asyncio.get_running_loop()
         link = DialledLink(self._mesh, self._peer_id)
         try:
-            async with asyncio.timeout(HANDSHAKE_SECONDS):
+            async with asyncio.timeout(seconds):
                 await loop.create_connection(lambda: link, route.ip, route.port, **options)
         except (asyncio.CancelledError, OSError):
             link.abandon()
@@ -214,6 +220,8 @@ class Dialling:
     def _record_error(self, error: OSError, *, has_tls_failed: bool) -> None:
         if not has_tls_failed or isinstance(error, TimeoutError):
             self._record_own(NO_CONNECTION, _reason(error))
+        elif isinstance(error, ConnectionAbortedError):
+            return  # The TLS handshake has stalled, which is neither a closed port nor a refusal.
         elif not self._mesh.must_be_sealed:
             return  # The attempt without TLS follows.
         elif isinstance(error, ssl.SSLCertVerificationError):
@@ -295,4 +303,6 @@ def _tls_reason(error: OSError) -> str:
         return f"its certificate is refused: {error.verify_message}"
     if isinstance(error, TimeoutError):
         return "no answer"
+    if isinstance(error, ConnectionAbortedError):
+        return f"its TLS handshake takes over {HANDSHAKE_SECONDS:g} s"
     return "it does not support TLS"

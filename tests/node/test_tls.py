@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
@@ -226,6 +227,18 @@ async def test_peer_that_ignores_tls_hello_is_dialled_in_plaintext(
     await until(lambda: b"hello" in two.payloads("n1"))
 
 
+@pytest.mark.usefixtures("skipped_waits")
+async def test_stalled_tls_handshake_is_neither_closed_port_nor_refusal(
+    net: Net, office: CertificateAuthority, caplog: pytest.LogCaptureFixture
+) -> None:
+    """The doctor would otherwise tell the operator to open a port that is open."""
+    with socket.create_server(net.addresses["n2"]):  # The kernel accepts connections, and nothing reads them.
+        one = await net.end("n1", certificate=office.of("n1"))
+        await until(lambda: "no TLS with n2" in caplog.text)
+        assert not [failure for failure in one.failures() if "n2" in failure]
+        assert "its TLS handshake takes over 2 s" in caplog.text
+
+
 async def test_renewed_certificate_is_used_for_new_connections(
     net: Net, office: CertificateAuthority
 ) -> None:
@@ -295,7 +308,10 @@ def breaks(spoil: Callable[[Path], object]) -> Callable[[CertificateAuthority], 
         (breaks(lambda folder: (folder / "n1.key").chmod(0o604)), "it is world-readable; run: chmod o-rwx"),
         (breaks(lambda folder: (folder / "ca.key").replace(folder / "n1.key")), "is not the key of the"),
         (breaks(lambda folder: Authority.open(folder).issue("n1", ["10.9.9.9"], 9)), "IP address mismatch"),
-        (breaks(lambda folder: Authority.open(folder).issue("n1", [HERE], 0)), "certificate has expired"),
+        (
+            breaks(lambda folder: Authority.open(folder).issue("n1", [HERE], 0)),
+            "expired by this host's clock",
+        ),
         (breaks(lambda folder: CertificateAuthority(folder)), "unable to get"),
     ],
     ids=["missing", "no certificate", "no key", "open", "another key", "another host", "expired", "foreign"],
