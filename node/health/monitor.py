@@ -19,7 +19,7 @@ from deskraft.node.raft.core import LINK_SILENCE_SECONDS
 from deskraft.node.raft.messages import HealthReport
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.timezone_data import knows_timezone
-from deskraft.wire.cluster import ConditionView
+from deskraft.wire.cluster import LATE_PRE_VOTES_VERSION, ConditionView
 
 CHECK_SECONDS = 1.0  # Interval of a node's health checks.
 LASTING_CHECKS = 3  # A fault enters the verdict after this many health checks.
@@ -27,7 +27,6 @@ LASTING_CHECKS = 3  # A fault enters the verdict after this many health checks.
 FOLLOWER_PROBE_SECONDS = 1.5
 # A node with slower syncs counts as failing: a majority that needs its disk misses requests' deadlines, or loses its leader.
 USABLE_SYNC_SECONDS = 0.5
-LATE_PRE_VOTES_VERSION = 10  # The releases that support this version count late answers to their pre-votes.
 
 
 class HealthMonitor:
