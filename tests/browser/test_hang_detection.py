@@ -202,3 +202,17 @@ async def test_script_error_is_not_reported_as_network_failure(page: Page, mista
 async def test_read_is_repeated_after_timeout_of_proxy(page: Page) -> None:
     await page.route("**/read", lambda route: route.fulfill(status=504, body="<html>"), times=1)
     assert await page.evaluate('api.apiRequest("GET", "/read").then(({ status }) => status)') == 200
+
+
+async def test_request_succeeds_on_a_line_that_is_slower_than_the_first_timeout(page: Page) -> None:
+    """Each response takes four seconds of a virtual clock, which also runs the timeouts."""
+    read = """() => {
+        let now = 0;
+        performance.now = () => now;
+        AbortSignal.timeout = (ms) => {
+            now += Math.min(ms, 4_000);
+            return ms < 4_000 ? AbortSignal.abort() : new AbortController().signal;
+        };
+        return api.apiRequest("GET", "/read").then(({ status }) => status, ({ code }) => code);
+    }"""
+    assert await page.evaluate(read) == 200
