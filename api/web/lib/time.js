@@ -187,11 +187,14 @@ export function useZones(zones) {
   zonesInUse = [...new Set(zones)];
 }
 
-/** Return whether a new day has begun since `time` in any space, or in the browser's time zone if no space is loaded. */
-export const isNewDay = (time) =>
-  (zonesInUse.length ? zonesInUse : [zoneHere()]).some(
-    (zone) => dateOf(localText(time, zone)) !== today(zone),
-  );
+/** Return the time zones of all spaces, or that of the browser if no space is loaded. */
+const knownZones = () => (zonesInUse.length ? zonesInUse : [zoneHere()]);
+
+/** Return whether a new day has begun since `time` in any space. */
+export const isNewDay = (time) => knownZones().some((zone) => dateOf(localText(time, zone)) !== today(zone));
+
+/** Return the first date that has not ended in all spaces. */
+export const earliestToday = () => knownZones().map(today).sort()[0];
 
 /**
  * Format a timestamp that belongs to no space in the browser's time zone. Appends the zone's name if any space has a

@@ -4,6 +4,7 @@ import { pageHead } from "../../lib/components.js";
 import { el, fill, find, icon } from "../../lib/dom.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
+import { today, zoneHere } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { showWarnings } from "../passes/parts.js";
 import { t } from "./forms.js";
@@ -46,6 +47,12 @@ export const section = (title, kind, ...content) =>
 
 /** Fetch all spaces, the retired ones too, each as {space, retired}. */
 export const readSpaces = async () => (await api.get("/api/v1/admin/spaces")).items;
+
+/** Return today's date in the space of `readSpaces` with this id, or else in the first. */
+export function todayAt(spaces, id) {
+  const chosen = spaces.find(({ space }) => space.id === id) ?? spaces[0];
+  return today(chosen?.space.timezone ?? zoneHere());
+}
 
 /** Fetch all groups. */
 export const readGroups = async () => (await api.get("/api/v1/admin/groups")).items;

@@ -1,7 +1,7 @@
 // The month's end screen: one table of booked hours, charges, no-shows and sales by person, which is also a workbook.
 
 import { load } from "../../lib/components.js";
-import { choice, el, fill, setOptions } from "../../lib/dom.js";
+import { el, fill, setOptions } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { language, locale, translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -10,9 +10,9 @@ import { api } from "../../lib/requests.js";
 import { note } from "../../lib/route.js";
 import { spaceName } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { daysAfter, inWords, today, zoneHere } from "../../lib/time.js";
+import { daysAfter, inWords } from "../../lib/time.js";
 import { button, empty } from "../../lib/ui.js";
-import { field, frame, href, readSpaces, spaceChoices, t } from "./common.js";
+import { field, frame, href, readSpaces, spaceChoices, t, todayAt } from "./common.js";
 
 const PATH = "/api/v1/admin/reports/people";
 const MONTHS_OFFERED = 36;
@@ -23,15 +23,14 @@ const monthOf = (date) => date.slice(0, 7);
 const dayBefore = (month) => daysAfter(`${month}-01`, -1);
 const monthAfter = (month) => monthOf(daysAfter(`${month}-01`, 31));
 
-/** Build the choice of a month, from the next month backwards. */
-function monthChoice(asked) {
-  const date = today(zoneHere());
+/** Offer the months in `select`, from the one after `date` backwards. */
+function offerMonths(select, date, asked) {
   const months = [monthAfter(monthOf(date))];
   while (months.length < MONTHS_OFFERED) months.push(monthOf(dayBefore(months.at(-1))));
   const names = new Intl.DateTimeFormat(locale(), { month: "long", year: "numeric", timeZone: "UTC" });
   const options = months.map((month) => [month, names.format(Date.parse(month))]);
   const chosen = months.includes(asked) ? asked : monthOf(daysAfter(date, -CLOSING_DAYS));
-  return choice(options, chosen, { name: "month" });
+  setOptions(select, options, chosen);
 }
 
 function personCell({ kind, user, name }) {
@@ -122,7 +121,7 @@ function table({ rows, total }) {
 }
 
 function show(container, parameters) {
-  const month = monthChoice(parameters.month);
+  const month = el("select", { name: "month" });
   const space = el("select", { name: "space" });
   const query = () => ({
     from: `${month.value}-01`,
@@ -132,6 +131,7 @@ function show(container, parameters) {
   const save = button(t("saveWorkbook"), () =>
     saveExport(PATH, { ...query(), headings: language() }, `month-${month.value}`, "xlsx"),
   );
+  save.disabled = true; // No month is chosen until the spaces have been read.
   const body = frame(container, "month", [save]);
   const shown = el("section", { class: "stack admin-month" });
   const live = new LiveData(shown, {
@@ -156,6 +156,8 @@ function show(container, parameters) {
   load(body, async () => {
     const spaces = await readSpaces();
     setOptions(space, [["", t("allSpaces")], ...spaceChoices(spaces, parameters.space)], parameters.space);
+    offerMonths(month, todayAt(spaces, space.value), parameters.month);
+    save.disabled = false;
     const filters = [
       field(t("month.month"), month),
       spaces.length > 1 && field(translate("book.space"), space),

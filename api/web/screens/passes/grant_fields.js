@@ -6,7 +6,7 @@ import { PASS_UNITS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { dateInput } from "../../lib/pickers.js";
-import { today, zoneHere } from "../../lib/time.js";
+import { earliestToday } from "../../lib/time.js";
 import { check, field, folded, textInput } from "../admin/forms.js";
 
 export const amountInput = () =>
@@ -24,7 +24,7 @@ export function amountOf(input, unit) {
  * undefined, because a cluster that holds rules version 9 refuses `starts_on`.
  */
 function startOf({ value }) {
-  const date = today(zoneHere());
+  const date = earliestToday();
   if (!value || value === date) return undefined;
   const inAYear = `${Number(date.slice(0, 4)) + 1}${date.slice(4)}`;
   if (value < date || value > inAYear) throw new ValidationError(translate("passes.startsOnWrong"));
