@@ -82,7 +82,10 @@ async ({ route = "", taps = [], shows = "" }) => {
     scrollTo(0, 0);
     for (const selector of taps) {
       await settle();
-      const target = await waitFor(selector, () => shownIn(document, selector)[0]);
+      const target = await waitFor(selector, () => {
+        const [first] = shownIn(document, selector);
+        return !first?.closest("[data-held]") && first;
+      });
       target.scrollIntoView({ block: "center", behavior: "instant" });
       target.click();
     }

@@ -21,6 +21,7 @@ VIEWPORTS: dict[str, ViewportSize] = {
     "phone": {"width": 360, "height": 740},
 }
 SHOWN_NODES = 3
+NEXT_PAINT = "async () => { for (const _ of [1, 2]) await new Promise(requestAnimationFrame); }"
 BUSY = "[aria-busy=true]"
 # Prefer the axe-core that `npm ci` installs (./scripts/test runs it). The Python package bundles older rules.
 RULES = Path(__file__).resolve().parents[2] / "node_modules" / "axe-core" / "axe.min.js"
@@ -140,6 +141,19 @@ async def row_action(row: Locator, name: str) -> None:
     if not await button.is_visible():
         await row.locator("[data-act=menu]").click()
     await button.click()
+
+
+async def until_released(button: Locator) -> None:
+    """Wait until the page does not hold a button. `click` and `tap` do that by themselves, but keys and scripts do not."""
+    await button.evaluate(NEXT_PAINT)  # The page decides before a paint which buttons it holds.
+    await expect(button).to_be_enabled()
+
+
+async def press_enter(button: Locator) -> None:
+    """Press Enter on a button that the page may hold."""
+    await button.focus()
+    await until_released(button)
+    await button.press("Enter")
 
 
 async def hold_requests(page: Page, url_part: str) -> asyncio.Event:

@@ -11,7 +11,7 @@ from tests.api.support.delivery import LOOPBACK_WEBHOOKS_CONFIG, last_event_posi
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import assert_accessible, row_action
+from tests.browser.pages import assert_accessible, press_enter, row_action
 from tests.browser.support.dialogs import dialog, press_in_dialog
 from tests.browser.support.navigation import open_admin_view
 
@@ -103,30 +103,27 @@ async def test_seats_and_spaces_are_retired_and_restored_by_keyboard(node: Node,
     booking = await book_two_hours(node, token, "A3")
     assert (await node.post(f"/api/v1/bookings/{booking['id']}/cancel", None, token)).ok
     await open_admin_view(page, "space?id=hq&tab=seats")
-    await page.get_by_role("button", name="Actions: Desk A3").press("Enter")
-    await page.get_by_role("button", name="Retire: Desk A3").press("Enter")
+    await press_enter(page.get_by_role("button", name="Actions: Desk A3"))
+    await press_enter(page.get_by_role("button", name="Retire: Desk A3"))
     await expect(dialog(page)).to_contain_text("This affects no bookings.")
-    await dialog(page).get_by_role("button", name="Apply").press("Enter")
+    await press_enter(dialog(page).get_by_role("button", name="Apply"))
     await expect(page.locator("tr[data-seat=A3]")).to_have_count(0)
     await page.get_by_text("Retired desks (1)").press("Enter")
-    await page.get_by_role("button", name="Restore: Desk A3").press("Enter")
+    await press_enter(page.get_by_role("button", name="Restore: Desk A3"))
     await expect(page.locator("tr[data-seat=A3]")).to_be_visible()
     await open_admin_view(page, "space?id=kolkata&tab=general")
-    await page.get_by_role("button", name="Save").press("Enter")
+    await press_enter(page.get_by_role("button", name="Save"))
     await expect(page.locator("#toasts")).to_contain_text("No changes to save.")
     await page.get_by_role("textbox", name="Name").fill("Kolkata by the river")
-    await page.get_by_role("button", name="Save").press("Enter")
+    await press_enter(page.get_by_role("button", name="Save"))
     await expect(page.get_by_role("heading", name="Kolkata by the river")).to_be_visible()
     await expect(page.get_by_role("button", name="Save")).to_be_focused()  # The focus survives the re-render.
-    await page.get_by_role("button", name="Retire").press("Enter")
-    await dialog(page).get_by_role("button", name="Apply").press("Enter")
+    await press_enter(page.get_by_role("button", name="Retire"))
+    await press_enter(dialog(page).get_by_role("button", name="Apply"))
     await expect(page.locator("h1")).to_contain_text("retired")
     spaces = (await (await node.get("/api/v1/spaces")).json())["items"]
     assert "kolkata" not in [each["id"] for each in spaces]
-    await expect(
-        page.get_by_role("button", name="Restore")
-    ).to_be_enabled()  # It has taken the place of Retire.
-    await page.get_by_role("button", name="Restore").press("Enter")
+    await press_enter(page.get_by_role("button", name="Restore"))
     await expect(page.locator("h1")).not_to_contain_text("retired")
 
 

@@ -15,7 +15,7 @@ from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
 from tests.browser.booking import stage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen, place, set_clock
-from tests.browser.pages import goto_as, row_action
+from tests.browser.pages import goto_as, row_action, until_released
 from tests.browser.support.navigation import all_routes, open_view
 from tests.browser.support.offices import office_with_admin_alice
 from tests.browser.support.rooms import room_cell
@@ -151,6 +151,7 @@ async def test_ended_session_asks_for_login_over_form_and_sends_it_only_for_same
     login = page.locator("dialog:has([name=password])")
 
     async def submit_after_session_ends(button):
+        await until_released(button)
         await called(node, office.admin, f"/api/v1/admin/users/{office.alice_id}/end-sessions", {})
         await button.evaluate("button => button.click()")
         await expect(login.locator("[name=username]")).to_have_value("alice")

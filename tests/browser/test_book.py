@@ -32,7 +32,9 @@ from tests.browser.pages import (
     assert_accessible,
     assert_no_sideways_scroll,
     goto_as,
+    press_enter,
     row_action,
+    until_released,
 )
 from tests.browser.people import PASSWORD, Person
 
@@ -133,6 +135,7 @@ async def test_book_and_move_with_keyboard_only(cluster: ProcessCluster, open_pa
     await page.keyboard.press("Shift+ArrowLeft")
     await expect(bar(page)).to_contain_text("A2 · 09:00–11:00")
     await expect(cell(page, "A2, 10:00", "свободно")).to_have_attribute("aria-selected", "true")
+    await until_released(bar(page).locator(".main"))
     await page.keyboard.press("Enter")
     await expect(bar(page).get_by_role("heading", name="Забронировано: Место A2")).to_be_focused()
     assert [each["seat_id"] for each in await bookings_of(keys)] == ["A2"]
@@ -144,7 +147,7 @@ async def test_book_and_move_with_keyboard_only(cluster: ProcessCluster, open_pa
     await page.keyboard.press("Escape")
     await page.keyboard.press("ArrowDown")
     await page.keyboard.press("Enter")
-    await bar(page).get_by_role("button", name="Перенести сюда").press("Enter")
+    await press_enter(bar(page).get_by_role("button", name="Перенести сюда"))
     await close_ticket(page)
     await expect(cell(page, "A3, 10:00", "ваше")).to_be_visible()
     await expect(cell(page, "A2, 10:00", "свободно")).to_be_visible()
@@ -179,6 +182,7 @@ async def test_when_two_users_book_one_seat_loser_is_offered_another_desk_at_her
     pages = [await visit(open_page, node, name) for node, name in zip(list(cluster)[:2], names, strict=True)]
     for page in pages:
         await cell(page, "A5, 10:00").click()
+        await until_released(bar(page).locator(".main"))
     # The loser's button may already name another desk, because a live update reports the taken seat before the click.
     now = (
         "document.querySelector('.book-bar[data-mode=choice]:not(:has(.warn:not([hidden]))) .main')?.click()"

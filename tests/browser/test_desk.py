@@ -14,7 +14,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, place, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, press_enter, row_action
 from tests.browser.support.front_desk import act_on_booking, booking_row, open_busy_desk
 
 WORDS: dict[str, Any] = {
@@ -131,7 +131,7 @@ async def test_front_desk_books_with_keyboard_only(node: Node, open_page: OpenPa
     await page.keyboard.press("Enter")
     cell = page.locator(".desk-seats").get_by_role("button", name="bob, 10:00–11:00")
     await expect(cell).to_be_visible()
-    await page.get_by_role("button", name="Undo").press("Enter")
+    await press_enter(page.get_by_role("button", name="Undo"))
     await expect(cell).to_have_count(0)
 
 

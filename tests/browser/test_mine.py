@@ -11,6 +11,7 @@ from playwright.async_api import Locator, Page
 from tests.api.conftest import Node
 from tests.browser.assertions import expect
 from tests.browser.conftest import ANOTHER_MACHINE, OpenPage
+from tests.browser.finger import Finger, at_rest
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen, place, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, row_action, unfold_dates
 
@@ -233,11 +234,14 @@ async def test_double_click_on_cancel_keeps_the_next_booking(
 ) -> None:
     first, second, third = [await booked(node, alice, "A1", MONDAY, hour) for hour in (10, 12, 14)]
     page = await own_screen(node, open_page, "mine")
-    await row_action(row(page, first), "cancel")
+    finger = await Finger.on(page)
+    await page.reload()
+    await finger.choose(row(page, first).locator("[data-act=cancel]"))
+    await finger.press()
+    await finger.wait_for_change()
+    await finger.press()
+    await at_rest(page)
     await expect(row(page, first)).to_have_count(0)
-    await row(page, second).locator("[data-act=cancel]").hover()
-    await page.mouse.down(click_count=2)
-    await page.mouse.up(click_count=2)
     await row_action(row(page, third), "cancel")
     await expect(row(page, third)).to_have_count(0)
     assert await row(page, second).count() == 1

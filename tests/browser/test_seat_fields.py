@@ -10,7 +10,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import bar
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, called, own_screen
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, row_action
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, press_enter, row_action
 from tests.browser.support.navigation import open_admin_view
 
 HQ = "/api/v1/admin/spaces/hq"
@@ -71,18 +71,18 @@ async def test_seats_are_filtered_by_property_and_booking_gets_notes(
 async def test_admin_defines_and_sets_seat_property_by_keyboard(node: Node, page: Page) -> None:
     await called(node, await node.admin(), f"{HQ}/seats", {"id": "N1"})
     await open_admin_view(page, "space?id=hq&tab=seats")
-    await page.get_by_role("button", name="Edit properties").press("Enter")
+    await press_enter(page.get_by_role("button", name="Edit properties"))
     form = page.locator("dialog form")
-    await form.get_by_role("button", name="Add").press("Enter")
+    await press_enter(form.get_by_role("button", name="Add"))
     await page.keyboard.type("Side")
     await form.get_by_label("Type").select_option("choice")
     await form.locator("[name=more]").fill("north, south")
     await page.keyboard.press("Enter")
     await expect(page.locator("dialog")).to_have_count(0)
-    await page.get_by_role("button", name="Edit: N1").press("Enter")
+    await press_enter(page.get_by_role("button", name="Edit: N1"))
     await page.locator("dialog").get_by_label("Side").select_option(label="north")
     await assert_accessible(page)
-    await page.locator("dialog").get_by_role("button", name="Save").press("Enter")
+    await press_enter(page.locator("dialog").get_by_role("button", name="Save"))
     await expect(page.locator('tr[data-seat="N1"]')).to_contain_text("Side: north")
     shown = await (await node.get("/api/v1/spaces/hq")).json()
     assert shown["seats"][-1]["fields"] == {"f1": "north"}

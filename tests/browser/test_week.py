@@ -23,6 +23,7 @@ from tests.browser.pages import (
     assert_accessible,
     assert_no_sideways_scroll,
     hold_requests,
+    press_enter,
     row_action,
     skip_random_delays,
 )
@@ -266,7 +267,7 @@ async def test_desktop_has_week_and_plan_and_works_by_keyboard(
     await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
     await expect(page.locator(".week-day[aria-current]")).to_contain_text("09:00–18:00")
     await page.keyboard.press("Tab")
-    await page.keyboard.press("Enter")
+    await press_enter(page.locator(":focus"))
     await expect(page.get_by_role("gridcell", name="Desk A2, 12:00, yours")).to_be_visible()
     await expect(page.get_by_role("button", name="Undo: Desk A2")).to_be_focused()
     # The day is dimmed while it is read again after her booking.
