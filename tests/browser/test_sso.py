@@ -12,6 +12,7 @@ from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import CLIENT_SECRET, Visitor, identity_provider
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
+from tests.browser.finger import Finger, at_rest
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 
@@ -82,6 +83,25 @@ async def test_admin_follows_the_bell_and_approves_into_the_imported_account(
         assert await visitor.log_in() == "ok" and (await visitor.me())["login"] == "lovelace"
         await page.get_by_role("button", name="Edit").click()
         await expect(page.get_by_label("Your email domains")).to_be_visible()
+
+
+async def test_second_tap_on_decline_keeps_the_next_applicant(node: Node, open_page: OpenPage) -> None:
+    alice = await node.register("alice")
+    assert (await node.post(f"/api/v1/admin/users/{alice}/promote", {}, await node.admin())).ok
+    async with identity_provider(node) as idp:
+        await idp.configure("corp", first_login="approve")
+        for name in ("ada", "eva", "ida"):
+            idp.claims.update(sub=name, preferred_username=name)
+            assert await Visitor(node).log_in() == "sso-approval-needed"
+        page = await own_screen(node, open_page, "admin/sso")
+        finger = await Finger.on(page)
+        await page.reload()
+        await finger.choose(page.get_by_role("button", name="Decline").first)
+        await finger.press()
+        await finger.wait_for_change()
+        await finger.press()
+        await at_rest(page)
+        await expect(page.locator(".admin-applicant")).to_have_count(2)
 
 
 async def test_sso_identity_is_linked_used_for_login_and_unlinked(node: Node, open_page: OpenPage) -> None:

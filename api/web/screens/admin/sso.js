@@ -205,7 +205,7 @@ function applicantRow(each, act) {
       isImported &&
         act(t("sso.approveAs", { login: account.login }), () => admit(account.login, true), "main"),
       act(isImported ? t("sso.otherAccount") : translate("desk.do.approve"), approve),
-      act(translate("desk.do.decline"), () => api.delete(path)),
+      act(translate("desk.do.decline"), () => api.delete(path), "quiet", { "data-writes": true }),
     ),
   );
 }
@@ -221,12 +221,14 @@ function passwords(named) {
 function show(container, { code = "" }) {
   if (code) history.replaceState(history.state, "", hash("admin/sso")); // Remove the single-use code from the URL.
   const result = code && testResult(code);
-  const act = (text, work, kind = "quiet") =>
-    button(text, async () => (await mayLeave()) && work().then(draw), kind);
+  const act = (text, work, kind = "quiet", attributes = {}) =>
+    button(text, async () => (await mayLeave()) && work().then(draw), kind, attributes);
   const body = frame(
     container,
     "sso",
-    act(t("sso.add"), async () => edit(NEW, (await api.get(PATH)).presets), "main"),
+    act(t("sso.add"), async () => edit(NEW, (await api.get(PATH)).presets), "main", {
+      "data-harmless": true,
+    }),
   );
   const draw = (saved) =>
     load(body, async () => {
