@@ -8,12 +8,13 @@ from playwright.async_api import Locator, Page
 from tests.api.conftest import PASSWORD, Node
 from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, close_ticket, tile
+from tests.browser.booking import bar, close_ticket, repeat_until, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.finger import Finger, at_rest
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
-from tests.browser.pages import BUSY, hold_requests, row_action
+from tests.browser.pages import BUSY, accept_dates, hold_requests, press_enter, row_action, until_released
 from tests.browser.support.front_desk import open_busy_desk
+from tests.browser.support.offices import require_passes, set_policy
 
 BOOK = f"book?space=hq&date={MONDAY}&hours=14:00-16:00"
 # Record the names of all controls that are held from now on.
@@ -22,6 +23,12 @@ RECORD_HELD = """() => {
     const record = () => document.querySelectorAll("[data-held]").forEach((node) => held.add(node.ariaLabel));
     new MutationObserver(record).observe(document.body, { subtree: true, attributes: true });
 }"""
+HOLD_ALL = """async () => {
+    const guard = await import(new URL("lib/press_guard.js", document.getElementById("app").src).href);
+    guard.holdControls(document.body, new Promise(() => {}));
+}"""
+# All taps count as quick ones, however slow the machine is.
+STOP_EVENT_CLOCK = "() => { Object.defineProperty(PointerEvent.prototype, 'timeStamp', { value: 0 }); }"
 
 
 def row(page: Page, booking: dict) -> Locator:
@@ -135,18 +142,14 @@ async def test_her_own_scrolling_holds_nothing(node: Node, open_page: OpenPage, 
 
 
 async def test_log_in_is_not_lost_when_its_buttons_move(unbundled: Node, open_page: OpenPage):
-    hold_all = """async () => {
-        const guard = await import(new URL("lib/press_guard.js", document.getElementById("app").src).href);
-        guard.holdControls(document.body, new Promise(() => {}));
-    }"""
     await unbundled.register("alice")
     page = await open_page(str(unbundled.client.make_url("/")))
     await expect(page.locator("#login")).to_be_visible()
-    await page.evaluate(hold_all)
+    await page.evaluate(HOLD_ALL)
     await page.locator("#login").click()
     await page.locator("dialog [name=username]").fill("alice")
     await page.locator("dialog [name=password]").fill(PASSWORD)
-    await page.evaluate(hold_all)
+    await page.evaluate(HOLD_ALL)
     await expect(page.locator("dialog [type=submit][data-held]")).to_be_visible()
     async with page.expect_response(lambda response: "/auth/browser" in response.url and response.ok):
         await page.keyboard.press("Enter")
@@ -154,7 +157,9 @@ async def test_log_in_is_not_lost_when_its_buttons_move(unbundled: Node, open_pa
 
 async def test_click_outlasts_a_redraw_between_down_and_up(node: Node, open_page: OpenPage):
     page = await open_busy_desk(node, open_page, "desk?as=list")
-    await page.get_by_role("button", name="Check in: alice").hover()
+    check_in = page.get_by_role("button", name="Check in: alice")
+    await check_in.hover()
+    await until_released(check_in)
     await page.mouse.down()
     await booked(node, await node.user("dave"), "A1", MONDAY, 18)
     await expect(page.locator(".item", has_text="dave")).to_be_attached()
@@ -169,7 +174,7 @@ async def test_focus_goes_to_the_next_row_where_rows_have_the_same_name(node: No
     page = await own_screen(node, open_page, "account?part=security")
     others = page.locator("[data-session]:has(button)")
     second = await others.nth(1).get_attribute("data-session")
-    await others.first.locator("button").press("Enter")
+    await press_enter(others.first.locator("button"))
     await expect(page.locator(f"[data-session='{second}']")).to_be_focused()
 
 
@@ -195,7 +200,7 @@ async def test_late_ticket_keeps_the_date_to_which_she_has_turned_since(node: No
     page = await own_screen(node, open_page, BOOK, device="phone")
     may_answer = await hold_requests(page, "/api/v1/bookings")
     await bar(page).locator(".main").tap()
-    await page.locator(f".date-strip [value='{TUESDAY}']").tap()
+    await turn_to_tuesday(page)
     may_answer.set()
     await expect(page.locator(".toast")).to_contain_text("Booked: Desk A1")
     await expect(bar(page)).to_contain_text("Tuesday 24 November")
@@ -214,6 +219,98 @@ async def test_late_dialog_does_not_replace_the_one_that_she_has_opened_since(
     may_answer.set()
     await expect(carol.locator(BUSY)).to_have_count(0)
     await expect(page.locator("dialog[open] h2")).to_contain_text("bob")
+
+
+async def turn_to_tuesday(page: Page) -> None:
+    await page.locator(f".date-strip [value='{TUESDAY}']").tap()
+
+
+async def test_late_refusal_names_its_booking_on_another_date(node: Node, open_page: OpenPage):
+    await node.user("alice")
+    page = await own_screen(node, open_page, BOOK, device="phone")
+    may_answer = await hold_requests(page, "/api/v1/bookings")
+    await bar(page).locator(".main").tap()
+    await turn_to_tuesday(page)
+    await booked(node, await node.user("bob"), "A1", MONDAY, 14)
+    may_answer.set()
+    await expect(page.locator(".toast")).to_contain_text("Not booked: Desk A1, Mon 23 Nov")
+    await expect(bar(page)).to_contain_text("Tuesday 24 November")
+
+
+async def test_late_series_keeps_the_date_to_which_she_has_turned_since(node: Node, open_page: OpenPage):
+    await node.user("alice")
+    page = await own_screen(node, open_page, BOOK, device="phone")
+    await repeat_until(page, "2026-12-07")
+    await bar(page).locator(".main").tap()
+    await expect(page.locator(".series-dates")).to_be_visible()
+    may_answer = await hold_requests(page, "/api/v1/series")
+    await accept_dates(page)
+    await expect(bar(page).locator(".spinner")).to_be_visible()
+    await turn_to_tuesday(page)
+    may_answer.set()
+    await expect(page.locator(".toast")).to_contain_text("3 of 3")
+    await expect(bar(page)).to_contain_text("Tuesday 24 November")
+
+
+@pytest.mark.parametrize("choice", [f".date-strip [value='{TUESDAY}']", "#nav [data-view=mine]"])
+async def test_late_preview_of_a_series_does_not_open(node: Node, open_page: OpenPage, choice: str):
+    await node.user("alice")
+    page = await own_screen(node, open_page, BOOK, device="phone")
+    await finger_on(page)
+    await repeat_until(page, "2026-12-07")
+    may_answer = await hold_requests(page, "/preview")
+    await bar(page).locator(".main").tap()
+    await page.locator(choice).tap()
+    may_answer.set()
+    await at_rest(page)
+    await expect(page.locator("dialog")).to_have_count(0)
+
+
+@pytest.mark.parametrize("hours", [[10], [10, 15]], ids=["refund", "no refund"])
+async def test_late_question_about_a_refund_does_not_cover_another_screen(
+    node: Node, open_page: OpenPage, hours: list[int]
+):
+    alice = await require_passes(node, 1)
+    for hour in hours:
+        await booked(node, alice, "A1", MONDAY, hour)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    may_answer = await hold_requests(page, "/refund")
+    await page.locator("[data-act=cancel]").first.tap()
+    await page.locator("#nav [data-view=history]").tap()
+    await expect(page.locator(".view-history")).to_be_visible()
+    may_answer.set()
+    is_kept = len(hours) > 1
+    await expect(page.locator(".toast")).to_contain_text("Not cancelled: " if is_kept else "Cancelled: ")
+    await expect(page.locator("dialog")).to_have_count(0)
+    assert await live_hours(node) == (hours if is_kept else [])
+
+
+async def test_second_tap_does_not_dismiss_the_question_that_the_first_has_opened(
+    node: Node, open_page: OpenPage
+):
+    await node.user("alice")
+    await set_policy(node, cancel_cutoff_minutes=48 * 60)
+    page = await own_screen(node, open_page, BOOK, device="phone")
+    await page.set_viewport_size({"width": 360, "height": 560})  # Book is then below the question.
+    finger = await finger_on(page)
+    await finger.choose(bar(page).locator(".main"))
+    await at_rest(page)  # Let the finger tap beside all buttons too.
+    await page.evaluate(STOP_EVENT_CLOCK)
+    for _ in range(2):
+        await page.touchscreen.tap(*finger.position)
+        await at_rest(page)
+        await expect(page.locator("dialog")).to_be_visible()
+    await page.touchscreen.tap(20, 20)
+    await expect(page.locator("dialog")).to_have_count(0)
+
+
+async def test_button_that_only_opens_a_dialog_is_not_held(unbundled: Node, open_page: OpenPage):
+    page = await open_busy_desk(unbundled, open_page, "desk?as=list")
+    await expect(page.locator(".item")).to_have_count(3)
+    await page.evaluate(HOLD_ALL)
+    await expect(page.get_by_role("button", name="Check in: alice")).to_be_disabled()
+    await page.locator(".view-head .main").click()
+    await expect(page.locator("dialog")).to_be_visible()
 
 
 async def test_escape_and_back_keep_a_secret_that_is_shown_once(node: Node, open_page: OpenPage):

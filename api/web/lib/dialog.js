@@ -3,7 +3,7 @@
 import { closeOnBack } from "./back.js";
 import { byId, el, find, findAll, withTimes } from "./dom.js";
 import { translate } from "./i18n.js";
-import { holdControls } from "./press_guard.js";
+import { holdControls, isSecondTap } from "./press_guard.js";
 import { route } from "./route.js";
 import { Dismissed } from "./session.js";
 import { busy, button, iconButton } from "./ui.js";
@@ -146,10 +146,11 @@ export function dialog({
   box.addEventListener("keydown", (event) => {
     if (event.key === "Escape" && !event.defaultPrevented) onCloseRequest(event);
   });
-  // The pointerdown target. A text selection that ends outside the dialog must not count as an outside click.
+  // The pointerdown target. A text selection that ends outside the dialog must not count as an outside click, and
+  // neither must a repeat of the tap that has opened the dialog.
   let pressed = null;
   box.addEventListener("pointerdown", (event) => {
-    pressed = event.target;
+    pressed = isSecondTap() ? null : event.target;
   });
   box.addEventListener("click", (event) => event.target === box && pressed === box && !sticky && dismiss());
   box.addEventListener("click", () => box.setAttribute("data-used", ""), true);
@@ -172,14 +173,20 @@ function ignoreBack() {
 }
 
 /**
- * Resolve with the result of a read that a dialog needs before it opens. Throw `Dismissed` if the user has meanwhile
- * asked for another dialog or screen, which the late dialog must not replace.
+ * Note that a dialog may open after a read. The returned function says whether it still may: it must not cover another
+ * dialog or screen for which the user has asked since.
  */
-export async function stillWanted(reading) {
+export function reserveDialog() {
   dialogs += 1;
   const [turn, path] = [dialogs, route().path];
+  return () => turn === dialogs && path === route().path;
+}
+
+/** Resolve with the result of a read that a dialog needs before it opens. Throw `Dismissed` if it may no longer open. */
+export async function stillWanted(reading) {
+  const mayOpen = reserveDialog();
   const result = await reading;
-  if (turn !== dialogs || path !== route().path) throw new Dismissed();
+  if (!mayOpen()) throw new Dismissed();
   return result;
 }
 

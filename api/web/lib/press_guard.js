@@ -31,7 +31,7 @@ const WRITING =
 let shown = [];
 /** @type {Set<Spot>} The controls that have left their places a moment ago. */
 const vacated = new Set();
-/** @type {Spot & { node: Element } | null} The last press of a finger or the mouse, until a key is pressed. */
+/** @type {Spot & { node: Element, at: number, isRepeat: boolean } | null} The last press of a finger or the mouse, until a key is pressed. */
 let finger = null;
 /** @type {{ node: Element | null, meaning: string }} The focus of the previous frame. */
 let focus = { node: null, meaning: "" };
@@ -163,6 +163,9 @@ export function holdControls(container, until = pause(HOLD_MS)) {
   markHeld();
 }
 
+/** Return whether the last press was the second of a double tap. */
+export const isSecondTap = () => Boolean(finger?.isRepeat);
+
 function ignore(event) {
   event.preventDefault();
   event.stopImmediatePropagation();
@@ -192,11 +195,13 @@ listen("click", (event) => {
   if (event.target.closest("[data-held]") && !submitsTyped(event)) ignore(event);
 });
 
-listen("pointerdown", ({ clientX: x, clientY: y, target }) => {
+listen("pointerdown", ({ clientX: x, clientY: y, target, timeStamp: at }) => {
   compare(); // The page may have scrolled since the previous frame.
   expectChange();
   const box = new DOMRect(x - FINGER_PIXELS, y - FINGER_PIXELS, 2 * FINGER_PIXELS, 2 * FINGER_PIXELS);
-  finger = { box, meaning: meaningOf(target.closest("button")), node: target };
+  const spot = { box, meaning: meaningOf(target.closest("button")) };
+  const isRepeat = finger !== null && overlap(finger, spot) && at - finger.at < HOLD_MS;
+  finger = { ...spot, node: target, at, isRepeat };
 });
 
 // A browser drops the click of a mouse whose button is redrawn between down and up.

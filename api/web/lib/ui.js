@@ -162,8 +162,11 @@ export const button = (content, work, kind = "", attributes = {}) =>
 export const iconButton = (name, label, work, attributes = {}) =>
   button(icon(name), work, "quiet only", { "aria-label": label, title: label, ...attributes });
 
-export const logInButton = (attributes = {}) =>
-  button(translate("app.logIn"), needLogIn, "main", { "data-harmless": true, ...attributes });
+/** Build a main button that only opens a dialog, and so is never held. */
+export const openButton = (content, open, attributes = {}) =>
+  button(content, open, "main", { "data-harmless": true, ...attributes });
+
+export const logInButton = (attributes = {}) => openButton(translate("app.logIn"), needLogIn, attributes);
 
 /** Build an empty-state message, with buttons or links for the next step. */
 export const empty = (text, ...actions) => el("div", { class: "empty" }, el("p", { text }), actions);

@@ -12,7 +12,7 @@ import { rowActions } from "../../lib/row_actions.js";
 import { searchKey } from "../../lib/search.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { button, empty } from "../../lib/ui.js";
+import { button, empty, openButton } from "../../lib/ui.js";
 import { changeMembers, exactInput, field, folded, form, frame, href, t } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
@@ -53,7 +53,7 @@ async function create() {
 }
 
 function list(container) {
-  const body = frame(container, "groups", button(t("newGroup"), create, "main"));
+  const body = frame(container, "groups", openButton(t("newGroup"), create));
   load(body, async () => {
     const { items } = await api.get(ALL);
     const rows = items.map((each) =>

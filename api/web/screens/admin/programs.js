@@ -5,7 +5,7 @@ import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { nearMoment } from "../../lib/time.js";
-import { button } from "../../lib/ui.js";
+import { button, openButton } from "../../lib/ui.js";
 import { createToken, tokenList } from "../account/tokens.js";
 import { adminList, adminRow, check, confirmForm, exactInput, field, form, frame, t } from "./common.js";
 
@@ -112,7 +112,7 @@ function show(container) {
   const body = frame(
     container,
     "programs",
-    button(t("programs.add"), () => add().then(draw), "main"),
+    openButton(t("programs.add"), () => add().then(draw)),
   );
   const draw = () =>
     load(body, async () => {

@@ -9,7 +9,7 @@ import { searchKey } from "../../lib/search.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { momentName } from "../../lib/time.js";
-import { button, empty } from "../../lib/ui.js";
+import { button, empty, openButton } from "../../lib/ui.js";
 import { pathOf as assignmentsPath, termsText } from "../mine/assignments.js";
 import { attributesText, folded, href, importLink, save, seatsText, t } from "./common.js";
 import { seatFields } from "./fields.js";
@@ -84,7 +84,7 @@ function list(held, assignments, redraw) {
     el(
       "div",
       { class: "row" },
-      button(t("edit"), () => edit(held, selected(), redraw), "main"),
+      openButton(t("edit"), () => edit(held, selected(), redraw)),
       removal,
     ),
   );
@@ -170,7 +170,7 @@ export default async function seats(body, held, redraw) {
     el(
       "div",
       { class: "row seat-tools" },
-      button(t("addSeats"), () => add(held, redraw), "main"),
+      openButton(t("addSeats"), () => add(held, redraw)),
       importLink("seats", held.id),
       importLink("assignments", held.id, t("desks.importFixed")),
       el("span", { class: "note", text: seatsText(held.space.seats) }),

@@ -6,7 +6,7 @@ import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
-import { button, toast } from "../../lib/ui.js";
+import { button, openButton, toast } from "../../lib/ui.js";
 import { folded, form, frame, hoursText, href, readSpace, seatsText, section, t } from "./common.js";
 import { matchSeats, placeFields } from "./places.js";
 import { checklistCard, readProgress, welcomeCard } from "./setup/checklist.js";
@@ -81,7 +81,7 @@ export default {
   path: "admin/spaces",
   title: "admin.nav",
   show(container) {
-    const body = frame(container, "spaces", button(t("newSpace"), create, "main"));
+    const body = frame(container, "spaces", openButton(t("newSpace"), create));
     load(body, async () => {
       const progress = await readProgress();
       const cards = (spaces) => el("ul", { class: "admin-cards" }, spaces.map(card));

@@ -7,34 +7,21 @@ import { go } from "../../lib/route.js";
 import { hoursName } from "../../lib/time.js";
 import { busy, button, problemText, refusalText, toast } from "../../lib/ui.js";
 import { undoSeries } from "../mine/actions.js";
-import { placeName } from "../mine/labels.js";
 import { confirmExpired } from "../passes/refund.js";
 import { title } from "./bar_parts.js";
 import { Choice } from "./choice.js";
 import { whatOf } from "./labels.js";
 import { whenOf } from "./sentences.js";
 
-/**
- * Show a successful response to a request that was made on the screen of `date`. `answer` is the booking or series;
- * after a move, `moved` is the booking's previous state.
- */
-export function showResponse(state, feed, answer, { date, moved, isHere }) {
+/** Show a successful response. `answer` is the booking or series; after a move, `moved` is the booking's previous state. */
+export function showResponse(state, feed, answer, { moved, isHere }) {
   if (answer.items) {
     for (const { booking } of answer.items) if (booking) feed.add(booking);
     state.showResult({ mode: "series", id: answer.id, items: answer.items });
     return;
   }
   feed.add(answer, moved);
-  if (state.date === date) {
-    state.showResult({ mode: "done", booking: answer, moved, isHere });
-    return;
-  }
-  // A ticket would hide the date to which the user has turned since.
-  state.refused();
-  const done = moved ? "book.moved" : "book.done";
-  toast(
-    translate(answer.status === "requested" ? "book.asked" : done, { what: placeName(answer, "weekday") }),
-  );
+  state.showResult({ mode: "done", booking: answer, moved, isHere });
 }
 
 /** Build the action bar's view of the dates of a series. */

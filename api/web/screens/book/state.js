@@ -218,13 +218,19 @@ export class BookState {
     return !this.isFrozen && this.day.isVacant(row, column, column);
   }
 
+  /** Return a function that says whether the user has chosen nothing else from now on. */
+  noTapSince() {
+    const count = this.#tapCount;
+    return () => count === this.#tapCount && !this.#isClosed;
+  }
+
   /**
    * Wrap the reaction to an answer, so that it does nothing if the user has chosen something else by then.
    * @param {(...values: any[]) => unknown} react
    */
   untilNextTap(react) {
-    const count = this.#tapCount;
-    return (...values) => count === this.#tapCount && !this.#isClosed && react(...values);
+    const isChosen = this.noTapSince();
+    return (...values) => isChosen() && react(...values);
   }
 
   // The user's taps.

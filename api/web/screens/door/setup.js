@@ -20,7 +20,7 @@ import { hash } from "../../lib/route.js";
 import { isAdmin } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
-import { button, empty, toast } from "../../lib/ui.js";
+import { button, empty, openButton, toast } from "../../lib/ui.js";
 import { check, copyField, field, form, textInput } from "../admin/forms.js";
 import { tendedSpace } from "../desk/actions.js";
 import { codePath, qrCode } from "./parts.js";
@@ -44,7 +44,7 @@ async function show(container) {
       translate("door.kiosks"),
       el("p", { class: "quiet", text: translate("door.kiosksHint") }),
       kiosks,
-      acts(button(translate("door.addKiosk"), () => addKiosk(space, reload), "main")),
+      acts(openButton(translate("door.addKiosk"), () => addKiosk(space, reload))),
     ),
     card(
       "qr-codes",

@@ -1,8 +1,8 @@
 // Books, moves and extends a series after a preview of its dates, in which the user resolves each clash.
 
 import { ValidationError } from "../../lib/components.js";
-import { confirmDialog } from "../../lib/dialog.js";
-import { choice, el, withTimes } from "../../lib/dom.js";
+import { confirmDialog, stillWanted } from "../../lib/dialog.js";
+import { choice, el, findAll, withTimes } from "../../lib/dom.js";
 import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
@@ -58,10 +58,12 @@ function dateRow(item, before, spaceId) {
 
 /**
  * Show the dates that a POST of `body` to `path` would book or move. Resolve with the `exceptions` that the user chose
- * and the `place` of the first date, or with null if the user goes back.
+ * and the `place` of the first date, or with null if the user goes back. `isChosen()` says whether she still wants
+ * this series when its dates arrive.
  */
-export async function previewSeries(path, body, spaceId) {
-  const { items } = await api.post(`${path}/preview`, body);
+export async function previewSeries(path, body, spaceId, isChosen) {
+  const { items } = await stillWanted(api.post(`${path}/preview`, body));
+  if (!isChosen()) return null;
   const rows = items.map((item, at) => dateRow(item, items[at - 1], spaceId));
   const clashes = items.filter(({ code }) => code !== "ok").length;
   const list = el(
@@ -85,9 +87,13 @@ export async function previewSeries(path, body, spaceId) {
   return { exceptions, place: { space_id: spaceId, seat_id, starts_at, ends_at } };
 }
 
-/** Preview a series request, send it, and report the result. Resolve with the response, or with null if the user goes back. */
+/**
+ * Preview a series request, send it, and report the result. Resolve with the response, or with null if the user goes
+ * back, or closes the open dialog before the preview arrives.
+ */
 export async function sendSeries(path, body, spaceId) {
-  const preview = await previewSeries(path, body, spaceId);
+  const box = findAll(document, "dialog[open]").at(-1);
+  const preview = await previewSeries(path, body, spaceId, () => !box || box.isConnected);
   if (!preview) return null;
   const answer = await sendBooking(path, { ...body, exceptions: preview.exceptions }, preview.place);
   const { text, kind } = seriesReport(answer, path.endsWith("/move") ? "moved" : "booked");

@@ -44,7 +44,11 @@ const MAX_PAUSE_MS = 5_000;
  * @property {Element} node the screen or dialog
  * @property {(answer: any) => void} resolve
  * @property {(problem: unknown) => void} reject
- * @property {(text: string) => unknown} [onWait]
+ * @property {View} [view]
+ *
+ * @typedef {object} View a part of a screen that shows a request by itself
+ * @property {(text: string) => unknown} onWait
+ * @property {() => boolean} showsResult whether the outcome still belongs there
  */
 
 /** @type {Map<string, Delivery>} By idempotency key. */
@@ -148,7 +152,7 @@ class Delivery {
 
   /** @param {Outcome} outcome */
   report(outcome) {
-    const sender = this.openSender;
+    const sender = this.openSender?.view?.showsResult() === false ? null : this.openSender;
     if (sender && outcome.answer) sender.resolve(outcome.answer);
     else if (sender && outcome.problem) sender.reject(outcome.problem);
     else {
@@ -176,31 +180,31 @@ function deliveryOf(request, isResumed = true) {
  * @param {string} path
  * @param {any} body
  * @param {any} place
- * @param {Pick<Request, "etag" | "who" | "bar"> & Pick<Sender, "onWait">} options
+ * @param {Pick<Request, "etag" | "who" | "bar"> & Pick<Sender, "view">} options
  */
-export function sendBooking(path, body, place, { onWait, ...details } = {}) {
+export function sendBooking(path, body, place, { view, ...details } = {}) {
   clearFailures();
   const text = JSON.stringify(body);
   const same = unanswered().find((other) => other.path === path && JSON.stringify(other.body) === text);
-  if (same) return awaitOutcome(same, onWait);
+  if (same) return awaitOutcome(same, view);
   const origin = { userId: user()?.id, sendUntil: Date.now() + SENDING_MS, index: lastIndex() };
   const request = { key: newKey(), path, body, place, ...origin, ...details };
   store([...stored(), request]);
   deliveryOf(request, false);
-  return awaitOutcome(request, onWait);
+  return awaitOutcome(request, view);
 }
 
 /**
  * Make the open dialog or screen the sender of a request. Resolves with the response, or throws the refusal. Throws
- * Dismissed if the page reports the outcome instead. A sender with `onWait(text)` shows by itself that it waits.
- * @type {(request: Request, onWait?: Sender["onWait"]) => Promise<any>}
+ * Dismissed if the page reports the outcome instead.
+ * @type {(request: Request, view?: View) => Promise<any>}
  */
-export function awaitOutcome(request, onWait) {
+export function awaitOutcome(request, view) {
   const delivery = deliveryOf(request);
   const node = findAll(document, "dialog[open]").at(-1) ?? byId("main").firstChild;
   delivery.sender?.reject(new Dismissed());
   return new Promise((resolve, reject) => {
-    delivery.sender = { node, resolve, reject, onWait };
+    delivery.sender = { node, resolve, reject, view };
     drawPending();
   });
 }
@@ -218,7 +222,7 @@ function drawPending() {
     const delivery = deliveries.get(request.key);
     const sender = delivery?.openSender;
     const text = waitText(request, delivery ?? {});
-    if (sender?.onWait) sender.onWait(text);
+    if (sender?.view) sender.view.onWait(text);
     else if (!sender || delivery?.isLate) waits.push({ request, text });
   }
   showPending(waits);

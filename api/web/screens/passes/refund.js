@@ -1,11 +1,12 @@
 // Previews of the passes that are refunded for cancelling a booking or leaving early.
 
 import { clusterNow } from "../../lib/clock.js";
-import { confirmDialog } from "../../lib/dialog.js";
+import { confirmDialog, reserveDialog } from "../../lib/dialog.js";
 import { translate } from "../../lib/i18n.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { spaceOf } from "../../lib/spaces.js";
+import { toast } from "../../lib/ui.js";
 import { placeName } from "../mine/labels.js";
 import { requiresPasses } from "./cost.js";
 
@@ -16,6 +17,8 @@ async function previewOf(booking) {
   const preview = await api.get(bookingPath(booking.id, "refund")).catch(() => null);
   return preview?.unit ? preview : null;
 }
+
+const isPaidByExpired = ({ paid, organiser }) => !organiser && Date.parse(paid?.expires_at) <= clusterNow();
 
 const refundText = (amount, { paid, unit, expired }) =>
   translate(amount >= paid ? "passes.refund.all" : amount ? "passes.refund.part" : "passes.refund.none", {
@@ -31,15 +34,22 @@ export async function leavingRefund(booking) {
 
 /**
  * Ask for confirmation if cancelling would not refund the full price. Resolve with null if the user keeps the booking,
- * and otherwise with a sentence about the refund, which may be empty.
+ * and otherwise with a sentence about the refund, which may be empty. If she has turned to something else before the
+ * question is ready, which `isChosen()` may also say, the booking is kept and she is told so.
  */
-export async function confirmRefund(booking) {
+export async function confirmRefund(booking, isChosen = () => true) {
+  const mayOpen = reserveDialog();
   const preview = await previewOf(booking);
-  if (!preview) return (await confirmExpired([booking])) ? "" : null;
   // No refund applies. If cancelling is too late, the cancel request reports that.
-  if (preview.if_cancelled === null) return "";
-  const text = refundText(preview.if_cancelled, preview);
-  if (preview.if_cancelled >= preview.paid) return text;
+  if (preview ? preview.if_cancelled === null : !isPaidByExpired(booking)) return "";
+  const text = preview ? refundText(preview.if_cancelled, preview) : "";
+  if (preview && preview.if_cancelled >= preview.paid) return text;
+  if (!mayOpen() || !isChosen()) {
+    const kept = translate("outcome.not-cancelled", { what: placeName(booking) });
+    toast(`${kept} ${text}`.trim(), { kind: "bad" });
+    return null;
+  }
+  if (!preview) return (await confirmExpired([booking])) ? "" : null;
   const options = {
     danger: true,
     confirm: translate("book.cancel"),
@@ -50,9 +60,7 @@ export async function confirmRefund(booking) {
 
 /** Ask before cancelling several bookings, if expired passes have paid for any of them. Resolve with true to go on. */
 export async function confirmExpired(bookings) {
-  const expired = bookings.filter(
-    ({ paid, organiser }) => !organiser && Date.parse(paid?.expires_at) <= clusterNow(),
-  );
+  const expired = bookings.filter(isPaidByExpired);
   if (!expired.length) return true;
   const options = {
     danger: true,

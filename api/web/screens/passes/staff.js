@@ -12,7 +12,7 @@ import { hash } from "../../lib/route.js";
 import { keepingFocus, rowActions } from "../../lib/row_actions.js";
 import { isAdmin } from "../../lib/session.js";
 import { currentSpace, spaces } from "../../lib/spaces.js";
-import { button, empty, toast } from "../../lib/ui.js";
+import { button, empty, openButton, toast } from "../../lib/ui.js";
 import { field, form } from "../admin/forms.js";
 import { personPicker } from "../desk/person_picker.js";
 import { correct } from "./correction.js";
@@ -212,7 +212,7 @@ function show(container, { user_id: userId }) {
   };
   const live = new LiveData(body, { read, draw: (data) => keepingFocus(body, () => draw(data)) });
   const actions = [
-    button(translate("passes.grant"), () => grant(balances).finally(live.load), "main"),
+    openButton(translate("passes.grant"), () => grant(balances).finally(live.load)),
     button(translate("passes.find"), find, "quiet"),
     isAdmin() && linkButton(translate("admin.import"), hash("admin/import", { what: "passes" }), "quiet"),
   ];

@@ -184,6 +184,7 @@ export class RoomSearch {
       `${label}, ${date}, ${hours}`,
       () => this.onBook(offer),
       "main",
+      { "data-harmless": true },
     );
     return item(
       { room: offer.seat_id, state: "free" },
