@@ -35,9 +35,8 @@ REDIAL_SECONDS = (0.05, 0.2)
 OUTDATED_AFTER_FAILURES = 3
 # (initial, maximum) redial delay after a refusal; the delay doubles with each refusal.
 REFUSED_REDIAL_SECONDS = (0.2, 2.0)
-LATE_CLOSE_SHARE = (
-    0.5  # A handshake that is closed after this share of its time has timed out at the listener.
-)
+# A handshake that is closed after this share of its time has timed out at the listener.
+LATE_CLOSE_SHARE = 0.5
 # Extra time to connect with TLS, so that the TLS timeout comes first. Its ConnectionAbortedError shows that the port is open.
 TLS_CONNECT_SECONDS = 0.5
 
