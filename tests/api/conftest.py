@@ -26,6 +26,7 @@ from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.api.server.bootstrap import bootstrap_command
+from deskraft.client._node_selection import NodeSelection
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
@@ -167,6 +168,12 @@ class _Server(TestServer):
 
 
 _problems_of = cache(problems_of)
+
+
+@pytest.fixture(autouse=True)
+def clients_discover_no_nodes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep clients from the addresses that the fake cluster reports, because the user's own demo may be running there."""
+    monkeypatch.setattr(NodeSelection, "learn", lambda *_, **__: None)
 
 
 @pytest.fixture(autouse=True)
