@@ -13,6 +13,7 @@ from deskraft.node.raft import disk_reserves, leader_losses
 from deskraft.node.raft.membership import Change
 from deskraft.node.raft.program import Program
 from deskraft.wire.survey import Survey
+from deskraft.wire.verdict import SLOW_SYNC_SECONDS
 from scripts.tools.simulator.monitored import MonitoredWorld
 from scripts.tools.simulator.settings import Settings
 
@@ -89,6 +90,8 @@ def settled(fault, members, victim):
     world = MonitoredWorld.founded(members)
     FAULTS[fault][0](world, [world.leader, *world.followers][victim])
     world.wait(SETTLE_SECONDS)
+    while world.leader.disk_seconds > SLOW_SYNC_SECONDS:  # Its hand-over is still to come.
+        world.wait(1)
     return world
 
 
