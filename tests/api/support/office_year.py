@@ -333,10 +333,15 @@ class SyncedOffice:
         self.held_rows += len(self.waiting)
         assert not (is_answered and self.waiting), f"no answer releases {view['held']}"
         for person in self.waiting:
-            changed = [other for other in self.waiting if other.cells != other.applied]
+            changed = [other for other in self.waiting if self.has_changed(other)]
             assert any(person.traits & other.traits for other in changed), f"{person} waits needlessly"
         self.may_ask = bool(self.waiting)
         assert (await self.node.post(f"{API}/admin/invitations/people", {}, self.admin)).ok
+
+    def has_changed(self, person):
+        """Return whether the row is new, or is a returner's whose unblocked account had to give up its address."""
+        has_only_name = person.is_unblocked and not listing_of(self.state, person.user_id).address
+        return person.cells != person.applied or has_only_name
 
     async def answer_preview(self, people, text):
         """Answer a dry run, as a terminal does. Without `hold`, the import would otherwise assume some of the answers."""
