@@ -194,7 +194,9 @@ def run(seed):
     return was_not_covered
 
 
-@pytest.mark.parametrize("seeds", [6, pytest.param(1_000, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize(
+    "seeds", [6, pytest.param(1_000, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
+)
 def test_every_booked_hour_is_charged_once_in_any_order(monkeypatch, seeds):
     monkeypatch.setattr(charging, "_keep_payment", lambda *_: pytest.fail("a booking could not pay"))
     assert sum(map(run, range(seeds)))
