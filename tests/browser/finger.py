@@ -37,16 +37,22 @@ class Finger:
     async def choose(self, button: Locator, *, by_key: bool = False) -> Choice:
         """Move the finger over a button, or the focus to it."""
         await button.wait_for()
-        await at_rest(self.page)
-        aim = await button.evaluate("(button, byKey) => finger.aim(button, byKey)", by_key)
-        self.position = aim["position"]
-        return Choice(aim["label"], aim["subject"])
+        return await self._aim(button, 0, by_key=by_key)
 
     async def choose_among(self, buttons: Locator, rng: random.Random, *, by_key: bool = False) -> Choice:
         """Choose one of the buttons at random."""
         await buttons.first.wait_for()
+        return await self._aim(buttons, rng.random(), by_key=by_key)
+
+    async def _aim(self, buttons: Locator, share: float, *, by_key: bool) -> Choice:
+        """Count the buttons and aim at one in the same step, because a toast may leave at any moment."""
         await at_rest(self.page)
-        return await self.choose(buttons.nth(rng.randrange(await buttons.count())), by_key=by_key)
+        aim = await buttons.evaluate_all(
+            "(buttons, [share, byKey]) => finger.aim(buttons[Math.floor(share * buttons.length)], byKey)",
+            [share, by_key],
+        )
+        self.position = aim["position"]
+        return Choice(aim["label"], aim["subject"])
 
     async def wait_for_change(self) -> None:
         """Wait until another button is under the finger, or else until the page is at rest."""
