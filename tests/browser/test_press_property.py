@@ -28,7 +28,7 @@ from tests.browser.pages import goto_as, skip_random_delays
 SHORT_WALK = (0, 4)  # The number of a walk, and its steps.
 LONG_WALKS = [pytest.param(number, 24, marks=pytest.mark.nightly) for number in range(1, 3)]
 DELAYS = (0, 0, 0.05, 0.3)  # Seconds.
-DESKS = [f"X{number}" for number in range(10, 50)]
+DESKS = [f"X{number}" for number in range(10, 100)]  # No desk is booked twice, and a step may take three.
 HOURS = range(11, 21)
 UNDO = ".toast .quiet:not(.only)"
 EFFECTS = {
