@@ -1,7 +1,7 @@
 """Authorisation of reads. It uses the role from `acting_user`, which may be lower than the user's stored role.
 
 The state machine's own helpers know of that lower role only while a command is applied, and in the state that `without_role`
-returns. `RequestContext.read_state` returns that state, so a preview follows the same rules as the request that it foretells.
+returns. `read_state` returns that state, so a preview follows the same rules as the request that it foretells.
 """
 
 from __future__ import annotations
@@ -42,10 +42,12 @@ class _Overlay:
 
 
 def without_role(state: State, user_id: str) -> State:
-    """Return a view of the state in which the rules treat this administrator as a member.
+    """Return a view of the state in which the rules treat this user as a member, even if she is an administrator.
 
     The state itself must not change, because entries are applied while a read waits.
     """
+    if user_id not in state.accounts.administrators:
+        return state
     return cast("State", _Overlay(state, accounts=_Overlay(state.accounts, without_role=user_id)))
 
 
