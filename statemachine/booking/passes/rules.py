@@ -28,9 +28,9 @@ from deskraft.statemachine.booking.passes.model import (
 )
 from deskraft.statemachine.booking.passes.plans import (
     LONGEST_MONTH,
-    current_lot,
     current_month,
     date_at,
+    renewal_before,
     year_after,
 )
 from deskraft.statemachine.booking.passes.transaction import Transaction
@@ -276,7 +276,7 @@ def adjust(transaction: Transaction, actor_id: str, item: Adjustment) -> LedgerL
     if item.kind == "set":
         lot = replace(lot, amount=lot.amount - account.amount_with(lot.terms))
     if item.applies_to == "month":
-        month = _month_to_correct(account, lot.valid_until)
+        month = _month_to_correct(transaction, account, lot.valid_until)
         if month is None:
             return "balance-too-low" if lot.amount < 0 else "no-plan"
         lot = replace(month, amount=lot.amount)
@@ -294,14 +294,19 @@ def adjust(transaction: Transaction, actor_id: str, item: Adjustment) -> LedgerL
         refusal = _debit_one_lot(transaction, account, lot, **facts)
     else:
         refusal = _debit_earliest_lots(transaction, account, -lot.amount, **facts)
-    return refusal or replace(transaction.lines[-1], amount=lot.amount)
+    if refusal is not None:
+        return refusal
+    line = replace(transaction.lines[-1], amount=lot.amount)
+    if item.applies_to == "month" and lot.amount > 0:
+        return replace(line, balance=_pay_uncovered(transaction, item.key, lot).balance)
+    return line
 
 
-def _month_to_correct(account: PassAccount, last_day: int) -> Lot | None:
+def _month_to_correct(transaction: Transaction, account: PassAccount, last_day: int) -> Lot | None:
     """Return the lot of the plan's month that ends on `last_day`, or of the current month if that is NO_DATE.
 
     Earlier months can have lots too, such as an extended refund. After a stop, the current month is the one that began last.
-    A month that is used up has no lot, so a pack that ends with the month stands in for it.
+    A month that is used up has no lot in the account, so its dates come from the plan.
     """
     plan = None if account.plan is None or account.plan.pending else account.plan
     if plan is not None and last_day == NO_DATE:
@@ -311,10 +316,18 @@ def _month_to_correct(account: PassAccount, last_day: int) -> Lot | None:
         return max(months, key=lambda lot: lot.valid_from)
     if plan is None or last_day != plan.renews_on - 1:
         return None
-    month = current_lot(plan)
-    if plan.own_month and not account.amount_of(month):
-        return replace(month, expires_on=NO_DATE, valid_until=last_day)
-    return month
+    if account.months and account.months[0].lot.valid_until == last_day:
+        return account.months[0].lot
+    today = date_at(transaction.offsets_of(plan), transaction.context.now_ms)
+    first_day = min(today, renewal_before(plan.renews_on, plan.day_of_month))
+    return current_month(plan, first_day).lot
+
+
+def _pay_uncovered(transaction: Transaction, key: AccountKey, lot: Lot) -> PassAccount:
+    """Let the month of a corrected lot pay for its dates that were not covered. Return the account."""
+    account = transaction.open(key)
+    month = next((month for month in account.months if month.lot.identity == lot.identity), None)
+    return account if month is None else transaction.pay_advances(account, month)
 
 
 def _credit(

@@ -293,6 +293,27 @@ async def test_hours_that_are_added_to_a_used_month_expire_with_it(hourly, pays_
     assert await lots(hourly) == [2]
 
 
+@pytest.mark.parametrize("end", ["valid_until", "expires_on"])
+async def test_correction_of_a_used_month_spares_a_pack_that_ends_with_it(hourly, end):
+    await hourly.grant(2, **PLAN)
+    await hourly.book(20, slots=2)
+    await hourly.grant(4, **HOURS, **{end: "2051-03-31"})
+    await expect_problem(await correct(hourly, -1, applies_to="month"), 409, "balance-too-low")
+    assert (await correct(hourly, 3, applies_to="month")).status == 201
+    assert sorted(await lots(hourly)) == [3, 4]
+    assert (await correct(hourly, -3, applies_to="month")).status == 201
+    assert await lots(hourly) == [4]
+
+
+async def test_hours_that_are_added_to_a_month_first_pay_what_it_has_not_covered(sold):
+    await sold.book(APRIL + 5, slots=4)
+    await sold.grant(2, **PLAN)
+    await sold.go_to(APRIL, 9)
+    line = await (await correct(sold, 3, applies_to="month")).json()
+    assert (line["kind"], line["amount"], line["balance"]) == ("corrected", 3, 1)
+    assert await lots(sold) == [1]
+
+
 @pytest.mark.parametrize("is_stopped", [False, True])
 async def test_correction_of_the_month_spares_a_refund_that_outlasts_the_month_before(sold, is_stopped):
     await sold.book(20, slots=2)
