@@ -7,6 +7,7 @@ import csv
 import io
 from urllib.parse import urlsplit
 
+import pytest
 import pytest_asyncio
 from playwright.async_api import Page
 
@@ -212,3 +213,12 @@ async def test_history_opens_on_the_nearest_future_bookings_and_the_past(
     await expect(page.get_by_label("Status")).to_be_hidden()
     await page.get_by_role("button", name="Show more").tap()
     await expect(rows.nth(3)).to_contain_text("26 Nov")
+
+
+@pytest.mark.parametrize(("left_at", "status"), [("10:00:10", "cancelled"), ("10:04:00", "ended early")])
+async def test_history_tells_a_visit_from_a_cancellation(node, open_page, alice, left_at, status):
+    booking = await booked(node, alice, "A1", MONDAY, 10, 4)
+    node.replica.set_clock(f"{MONDAY}T{left_at}+03:00")
+    await called(node, await node.admin(), f"/api/v1/bookings/{booking['id']}/free")
+    page = await own_screen(node, open_page, "history", device="phone")
+    await expect(page.locator(f'[data-booking="{booking["id"]}"] .chip')).to_contain_text(status)

@@ -273,3 +273,15 @@ async def test_front_desk_learns_how_a_guests_booking_ended(node, open_page, los
     await let_two_minutes_pass(page, node)
     await page.reload()
     await expect(page.locator(".toast")).to_have_text([re.compile(f"^{report}")])
+
+
+async def test_unanswered_cancel_names_its_booking_on_another_screen(node, open_page):
+    booking = await booked(node, await node.user(), "A1", MONDAY, 14, 2)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    line = await Line.cut(page, "/cancel")
+    await row_action(page.locator(f'[data-booking="{booking["id"]}"]'), "cancel")
+    route = await line.held.get()
+    await go(page, "history")
+    await page.route("**/cancel", lambda route: route.abort())
+    await route.abort()
+    await expect(page.locator(".toast.bad")).to_contain_text("Cancelling Desk A1", timeout=30_000)

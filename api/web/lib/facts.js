@@ -31,4 +31,5 @@ export const REFUSALS_FOR_FRONT_DESK = [
   "too-many-releases",
 ];
 export const REFUSALS_OF_ANY_SLOT = ["barred", "seated-elsewhere", "seated-in-another-space", "too-close"];
+export const UNUSED_WITHIN_MS = 60000;
 export const WEEKDAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];

@@ -99,7 +99,8 @@ addEventListener("hashchange", () => {
 
 /** Return a localized message for an error. Errors other than Problem get a generic message. */
 export function problemText(problem) {
-  return problem instanceof Problem ? refusalText(problem.code, problem.body) : translate("problem.page");
+  if (!(problem instanceof Problem)) return translate("problem.page");
+  return `${problem.subject} ${refusalText(problem.code, problem.body)}`.trimStart();
 }
 
 /** Return the sentence that says how to reach a space's front desk, on a new line, or "" if it has no contact. */

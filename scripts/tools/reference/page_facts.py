@@ -20,6 +20,7 @@ from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.factors.model import RequiredOf
 from deskraft.statemachine.accounts.registration.model import Registration
 from deskraft.statemachine.accounts.sso_settings.model import FirstLogIn
+from deskraft.statemachine.booking.bookings.usage import UNDO_MS
 from deskraft.statemachine.booking.checkin.rules import EARLY_MS
 from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.booking.policy_refusals import POLICY_REFUSALS, caused_by
@@ -49,6 +50,7 @@ _FOR_MEMBERS: Facts = {
     "REFUSALS_BY_TIME": caused_by("time"),
     "REFUSALS_FOR_FRONT_DESK": contacts.REFUSALS_FOR_FRONT_DESK,
     "REFUSALS_OF_ANY_SLOT": [code for code, refusal in POLICY_REFUSALS.items() if refusal.any_slot],
+    "UNUSED_WITHIN_MS": UNDO_MS,
     "WEEKDAYS": WEEKDAYS,
 }
 # These have their own module, which only the administration's bundle includes.

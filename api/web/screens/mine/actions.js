@@ -121,11 +121,21 @@ const promptForScope = (title, booking, scopes) =>
     ...scopes.toReversed().map((scope) => [...scope, "danger"]),
   ]);
 
+/** Cancel one booking. If the cluster does not answer, the error names the booking, because the user may have moved on. */
+export async function sendCancel(booking) {
+  try {
+    return await api.post(bookingPath(booking.id, "cancel"), {});
+  } catch (problem) {
+    if (problem.status === 503) problem.subject = translate("mine.cancelling", { what: placeName(booking) });
+    throw problem;
+  }
+}
+
 function cancelOne(view, booking) {
   return act(view, async () => {
     const refund = await confirmRefund(booking);
     if (refund === null) return;
-    const body = await api.post(bookingPath(booking.id, "cancel"), {});
+    const body = await sendCancel(booking);
     toast(`${translate("mine.cancelled", { what: briefName(body) })} ${refund}`.trim(), {
       actions: booking.seat_unavailable ? [] : [undoOf(body, view.reload)],
     });

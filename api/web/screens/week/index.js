@@ -8,7 +8,7 @@ import { arrange, clear, el, fill, find } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
-import { api, bookingPath } from "../../lib/requests.js";
+import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { keepingFocus } from "../../lib/row_actions.js";
 import { user } from "../../lib/session.js";
@@ -26,6 +26,7 @@ import {
 import { toast } from "../../lib/ui.js";
 import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
+import { sendCancel } from "../mine/actions.js";
 import { checkInFrom } from "../mine/data.js";
 import { placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
@@ -322,7 +323,7 @@ export class Week {
   async undo(booking) {
     if ((await confirmRefund(booking)) === null) return;
     await this.change(async () => {
-      await api.post(bookingPath(booking.id, "cancel"), {});
+      await sendCancel(booking);
       this.status.textContent = translate("mine.cancelled", { what: placeName(booking) });
     });
   }
