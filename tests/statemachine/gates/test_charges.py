@@ -15,7 +15,14 @@ from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot, StartPlan
+from deskraft.statemachine.booking.passes.model import (
+    AccountKey,
+    Adjustment,
+    AdjustPasses,
+    Lot,
+    StartPlan,
+    StopPlan,
+)
 from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.limits import MAX_SWITCHES
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -300,6 +307,28 @@ def test_deleted_group_keeps_its_name_and_its_advances_from_rules_version_10(
     lines = world.state.passes.ledger.values()
     assert sum(line.amount for line in lines if line.kind == "advanced") == owed
     assert {line.group_name for line in lines} == {name}
+
+
+@pytest.mark.parametrize(("version", "owed"), [(9, 60), (10, 0)])
+def test_shortened_booking_keeps_the_pack_of_a_deleted_group_from_rules_version_10(
+    version: int, owed: int
+) -> None:
+    world = premises_at(version)
+    assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
+    hours = ANN._replace(unit="desk_hour")
+    start = FREE_CELL + 2 * CELLS_PER_DAY
+    for command in (
+        PutGroup("team", "Team", new=True),
+        ChangeGroup("team", ("ann",), ()),
+        AdjustPasses((Adjustment("grant", AccountKey("", "team", "desk_hour"), Lot(60)),)),
+        StartPlan(hours, Lot(60, TODAY, world.now_ms + DAY_MS), 20, 0, pays_for="own-month"),
+        BookFor("ann", "", "", world.booking("later", "A1", start, 2, grid=world.grid((start, 2)))),
+        StopPlan(hours),
+        RemoveGroup("team"),
+    ):
+        assert world.admin(command).ok
+    move(world, "later", 2)
+    assert sum(advance.amount for advance in world.state.passes.accounts[hours].advances) == owed
 
 
 @pytest.mark.parametrize(("version", "left_cell"), [(9, 0), (10, FREE_CELL + HOUR)])
