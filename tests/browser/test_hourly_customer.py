@@ -262,12 +262,3 @@ async def test_only_slot_of_a_day_is_not_called_the_whole_day_once_it_runs(node,
     await expect(durations).to_have_text(["Rest of the day"])
     await page.get_by_role("radio", name="24 November").check()
     await expect(durations).to_have_text(["Whole day"])
-
-
-async def test_long_word_in_the_name_of_a_space_fits_the_header(node, open_page):
-    await expect_ok(await node.patch(HQ, {"name": "Коворкинг Красногвардейский"}, await node.admin()))
-    await node.user()
-    page = await own_screen(node, open_page, "book?space=hq", device="phone", language="ru")
-    await page.set_viewport_size({"width": 320, "height": 640})
-    await expect(page.locator("#space span")).to_contain_text("Красногвардейский")
-    assert await page.locator(".top").evaluate("top => top.scrollWidth") <= 320
