@@ -127,11 +127,12 @@ def test_previous_release_api_tests_pass_or_have_recorded_reason(tmp_path: Path)
 
 
 @pytest.mark.system
+@pytest.mark.timeout(600)  # It computes for over 20 s, and shares the cores with every other test.
 def test_previous_release_api_tests_find_their_imports_and_fixtures(tmp_path: Path) -> None:
     """Running them takes minutes, and waits for a release. A change that keeps them from starting shows here at once."""
     version, commit = previous_release()
     check_out(commit, tmp_path)
-    command = [*pytest_command(version), "--setup-plan", str(API_TESTS)]
+    command = [*pytest_command(version), "--setup-plan", "--assert=plain", str(API_TESTS)]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout[-5_000:]
 
