@@ -196,6 +196,8 @@ class Fixtures:
                 return "Europe/Moscow"
             case "rrule":
                 return "FREQ=WEEKLY;COUNT=2"
+            case "moves_to":
+                return ",".join(self.closed)
             case "login":
                 return f"guest{number}"
             case "password" | "new_password":
@@ -251,6 +253,9 @@ class Guide:
             if "cursor" in (case.query or {}):
                 # A random cursor would be rejected, and other tests cover pagination.
                 del case.query["cursor"]
+        elif _lacks_token(case) and "moves_to" in (case.query or {}):
+            # A node parses the query first, so the request reaches the check of the token only with real addresses.
+            case.query["moves_to"] = self._ground.value("moves_to")
         self._set_headers(case, rng, positive)
         self._keep_from_harm(case)
         if self._role == "leaver":
@@ -332,8 +337,8 @@ class Guide:
                 body.update(USER)
 
     def _be_a_leaver(self, case: Any, rng: random.Random, positive: bool) -> None:
-        if case.meta is not None and getattr(case.meta.phase.data, "parameter", None) == "Authorization":
-            return  # This request must lack a valid token.
+        if _lacks_token(case):
+            return
         who, tokens = self._ground.leaver()
         case.headers = {**(case.headers or {}), "Authorization": f"Bearer {tokens['access_token']}"}
         if positive and isinstance(case.body, dict) and rng.random() < 0.8:
@@ -342,6 +347,11 @@ class Guide:
             case.body = {name: right.get(name, value) for name, value in case.body.items()}
         if "session_id" in (case.path_parameters or {}) and rng.random() < 0.8:
             case.path_parameters["session_id"] = tokens["refresh_token"].partition(".")[0]
+
+
+def _lacks_token(case: Any) -> bool:
+    """Return whether the request tests the refusal of a missing or invalid token."""
+    return case.meta is not None and getattr(case.meta.phase.data, "parameter", None) == "Authorization"
 
 
 def _closed(text: str) -> dict[str, Any]:
