@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import random
+import signal
 import subprocess
 import sys
 import time
@@ -24,6 +25,7 @@ from deskraft.statemachine.state import State
 from scripts.tools.chaos import faults, report, storm
 from scripts.tools.chaos.faults import damage, stage
 from scripts.tools.chaos.faults.disks import NEARLY_BYTES, fill, fill_but
+from tests.integration.support.clusters import wait_until
 
 SEGMENT_BYTES = 1 << 18
 WORLDS = 60
@@ -153,6 +155,38 @@ async def test_injected_write_error_is_temporary(tmp_path: Path) -> None:
     assert await written() == "1"
     process.stdin.close()
     assert await process.wait() == 0
+
+
+SYNC_IN_A_THREAD = """
+import os, threading
+def sync():
+    input(f"{threading.get_native_id()}\\n")
+    os.fsync(1)
+threading.Thread(target=sync).start()
+"""
+
+
+async def test_slow_disk_ends_after_its_process_was_killed_during_a_call():
+    if why := stage.missing_tracing():
+        pytest.skip(why)
+    process = await asyncio.create_subprocess_exec(
+        sys.executable, "-c", SYNC_IN_A_THREAD, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    )
+    thread_id = int(await process.stdout.readline())
+
+    async def is_syncing():
+        call = await asyncio.to_thread(Path(f"/proc/{thread_id}/syscall").read_text)
+        return call.split()[1:2] == ["0x1"]
+
+    async def is_zombie():
+        return "zombie" in await asyncio.to_thread(Path(f"/proc/{process.pid}/status").read_text)
+
+    async with asyncio.timeout(30), stage.traced(process.pid, "fsync", "delay_enter=60000000"):
+        process.stdin.write(b"\n")
+        await wait_until(is_syncing, "the thread is in its delayed call")
+        process.kill()
+        await wait_until(is_zombie, "the main thread has exited")
+    assert await process.wait() == -signal.SIGKILL
 
 
 def test_full_disk_rejects_writes_until_filler_file_is_deleted(tmp_path: Path) -> None:

@@ -210,8 +210,8 @@ async def traced(pid: int, calls: str, what: str) -> AsyncIterator[None]:
     finally:
         if tracer.returncode is None:
             with suppress(ProcessLookupError):  # The traced process, and therefore strace, has just exited.
-                # On SIGTERM, strace would wait for the calls that it is delaying.
-                tracer.send_signal(signal.SIGKILL if what == FOR_EVER else signal.SIGTERM)
+                # On SIGTERM, strace waits for the calls that it is delaying, and for ever if their process was killed.
+                tracer.send_signal(signal.SIGKILL if what.startswith("delay_") else signal.SIGTERM)
         await tracer.wait()
 
 
