@@ -71,14 +71,17 @@ async ({ route = "", taps = [], shows = "" }) => {
       if (animation.effect.getComputedTiming().endTime !== Infinity) animation.finish();
   }
 
+  const drawnView = () => [...document.querySelectorAll(".view")].find((view) => view.innerText);
+
   async function open() {
     for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
     for (const menu of document.querySelectorAll(".menu > [aria-expanded=true]")) menu.click();
     for (const toast of document.querySelectorAll(".toast")) toast.remove();
-    const before = await waitFor("the page", () => document.querySelector(".view"));
+    // A view writes its own address when it is first drawn, which could replace the route below.
+    const before = await waitFor("the page", drawnView);
     history.replaceState(null, "", "#/"); // The same route must be shown anew too.
     location.hash = `#/${route}`;
-    await waitFor("the view", () => !before.isConnected && document.querySelector(".view")?.innerText);
+    await waitFor("the view", () => !before.isConnected && drawnView());
     scrollTo(0, 0);
     for (const selector of taps) {
       await settle();

@@ -10,7 +10,6 @@ from tests.api.conftest import PASSWORD, Node
 from tests.api.fake_replica import FakeReplica
 from tests.browser import layout
 from tests.browser.conftest import node, node_port
-from tests.browser.owners import FREEZE_DATE
 from tests.other_browsers.steps import log_in, script_errors, visit
 from tests.other_browsers.window import Window
 
@@ -41,7 +40,6 @@ async def test_every_screen_fits(
     await window.resize(width, height)
     for login, screens in (await layout.furnish(node, language)).items():
         await visit(window, url, language)
-        await window.call(FREEZE_DATE, node.replica.now_ms())
         if login != layout.VISITOR:
             await log_in(window, login, PASSWORD)
         for number, screen in enumerate(screens):
