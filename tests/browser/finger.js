@@ -46,7 +46,7 @@
     const button = target();
     const name = nameOf(button);
     hasMoved ||= name !== chosen.name || button.getBoundingClientRect().y !== chosen.y;
-    // Once she has pressed, she repeats that at each change. Before, she notices the first one.
+    // After a press, the user repeats it at each change. Before, the user notices the first change.
     if (name !== current && (firstPress || changedAt === Infinity)) changedAt = performance.now();
     current = name;
   }

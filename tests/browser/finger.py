@@ -10,7 +10,7 @@ from playwright.async_api import Locator, Page
 
 
 class Choice(NamedTuple):
-    """What she has read: the button's text, and the text of its row, toast or bar."""
+    """What the user has read: the button's text, and the text of its row, toast or bar."""
 
     label: str
     subject: str
@@ -22,7 +22,7 @@ async def at_rest(page: Page) -> None:
 
 
 class Finger:
-    """A finger, or the Enter key, whose owner needs a moment to notice a change. `finger.js` keeps her time."""
+    """A finger, or the Enter key, whose owner needs a moment to notice a change. `finger.js` keeps the time."""
 
     def __init__(self, page: Page) -> None:
         self.page = page

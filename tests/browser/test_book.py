@@ -83,7 +83,7 @@ async def press(page: Page, name: str) -> None:
 async def test_anonymous_visitor_selects_slots_registers_books_and_undoes_booking(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
-    """An anonymous visitor selects slots and is asked to register only on "Book". Her ticket cancels the booking."""
+    """An anonymous visitor selects slots and is asked to register only on "Book". The ticket cancels the booking."""
     (node, *_) = cluster
     page = await visit(open_page, node)
     await drag(page, "A3, 10:00", "A3, 11:00")

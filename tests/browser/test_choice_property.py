@@ -1,11 +1,11 @@
 """A seeded random walk of a customer through Book and Move, on a phone with a wrong clock.
 
-She taps across spaces with different slots and rules. A rival takes her desks, and she registers on the way.
-She keeps most of her bookings, reloads the page and presses Back. After each step:
+The customer taps across spaces with different slots and rules. A rival takes the chosen desks.
+The customer registers on the way, keeps most bookings, reloads the page and presses Back. After each step:
 
-- the page offers what she last chose, or else says what it has substituted;
+- the page offers what the customer last chose, or else says what it has substituted;
 - the offered desk is free, and other hours and the waitlist appear only if none is;
-- her own booking is shown if it covers her hours, and named if it overlaps them;
+- the customer's own booking is shown if it covers the chosen hours, and named if it overlaps them;
 - the button is live exactly if the rules allow the offer, and what is stored is what stood beside it.
 
 DESKRAFT_TEST_SEED selects other walks. Times of day are minutes since midnight.
@@ -33,7 +33,7 @@ LONG_WALKS = [pytest.param(number, 50, marks=pytest.mark.nightly) for number in 
 HOUR = 60
 DESKS = ("X1", "X2", "X3")  # Every space has these IDs.
 OFFER = re.compile(r"(X\d) · (\d\d:\d\d)–(\d\d:\d\d)")
-# The dropdown of durations is blank for a length above her limit, so the length is read from its label.
+# The dropdown of durations is blank for a length above the limit, so the length is read from its label.
 READ_BAR = """bar => [
     bar.checkVisibility() ? bar.textContent : "",
     bar.matches(":has(.main:enabled)"),
@@ -95,7 +95,7 @@ async def eventually(check):
 
 
 class Walk:
-    """Drives the page, and keeps its own record of her choice, her bookings and the rival's."""
+    """Drives the page, and keeps its own record of the choice, the customer's bookings and the rival's."""
 
     def __init__(self, node, admin, page, rng):
         self.node = node
@@ -108,7 +108,7 @@ class Walk:
         self.minutes = 2 * HOUR
         self.desk = ("", "")  # A space and a seat.
         self.taken = set()  # Half hours, as (space, date, seat, start).
-        self.kept = []  # Her bookings, as (space, date, seat, start, end).
+        self.kept = []  # The customer's bookings, as (space, date, seat, start, end).
         self.earlier_choices = []  # One for each entry of the browser's history.
         self.ticket_exits = itertools.cycle(
             [page.go_back, page.reload, self.cancel, lambda: close_ticket(page)]
@@ -123,8 +123,10 @@ class Walk:
         return {(self.space_id, self.date, seat, minute) for minute in range(start, end, 30)}
 
     def free_desks(self, start, end):
-        hers = {seat for seat, _, _ in self.own_during(start, end)}
-        return [seat for seat in DESKS if seat not in hers and not self.taken & self.cells(seat, start, end)]
+        own_seats = {seat for seat, _, _ in self.own_during(start, end)}
+        return [
+            seat for seat in DESKS if seat not in own_seats and not self.taken & self.cells(seat, start, end)
+        ]
 
     def own_during(self, start, end):
         of_day = [booking[2:] for booking in self.kept if booking[:2] == (self.space_id, self.date)]
@@ -175,7 +177,7 @@ class Walk:
         return seat, start, end
 
     async def check_bar(self):
-        """Return the offer as (seat, start, end). The seat is None if the hours are full or already hers."""
+        """Return the offer as (seat, start, end). The seat is None if the hours are full or the customer's own."""
         text, is_live, starts_at, slots, label = await bar(self.page).evaluate(READ_BAR)
         assert text
         start = minutes_of(starts_at[11:])
@@ -253,8 +255,8 @@ class Walk:
 
     async def pick_desk(self):
         _, start, end = await self.offer()
-        hers = {seat for seat, _, _ in self.own_during(start, end)}
-        if others := [seat for seat in DESKS if seat not in hers]:
+        own_seats = {seat for seat, _, _ in self.own_during(start, end)}
+        if others := [seat for seat in DESKS if seat not in own_seats]:
             self.desk = self.space_id, self.rng.choice(others)
             await tile(self.page, self.desk[1]).tap()
 
@@ -309,7 +311,7 @@ class Walk:
         self.token = (await expect_ok(answer))["access_token"]
 
     async def book(self):
-        """Book the offer, move it, and leave its ticket. A visitor may lose the desk while she registers."""
+        """Book the offer, move it, and leave its ticket. A visitor may lose the desk while registering."""
         seat, start, end = await self.offer()
         if not seat or not self.is_allowed(start, end):
             return

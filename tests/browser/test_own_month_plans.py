@@ -1,4 +1,4 @@
-"""Browser tests of own-month plans: a subscriber books beyond the renewal, and staff read that before they change her plan."""
+"""Browser tests of own-month plans: a subscriber books beyond the renewal, and staff read that before changing the plan."""
 
 from __future__ import annotations
 

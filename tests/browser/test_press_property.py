@@ -1,10 +1,10 @@
 """A seeded random walk that presses as a finger does, on Book, My bookings and the front desk.
 
-She chooses a button, and keeps her finger at that position, or her focus on it. Another person may then change what
-stands there. She presses, and presses again as soon as the screen changes. The line is uneven. After each step:
+The user chooses a button, and keeps a finger or the focus on it. Another person may then change what
+stands there. The user presses, and again as soon as the screen changes. The line is uneven. After each step:
 
 - at most one booking has changed, and in the way that the chosen button and the text beside it said;
-- it has changed if the button stayed as it was until her first press.
+- it has changed if the button stayed as it was until the first press.
 
 DESKRAFT_TEST_SEED selects other walks.
 """
@@ -49,7 +49,7 @@ class Booking(NamedTuple):
 
 
 class Screen:
-    """One screen's part in the walk: `prepare` fills it, and `disturb` changes what she has chosen."""
+    """One screen's part in the walk: `prepare` fills it, and `disturb` changes what the user has chosen."""
 
     login = "alice"
     device = "phone"
@@ -89,8 +89,8 @@ class Screen:
 
     async def keep_filled(self, state, count):
         """Let Alice book further hours, until she has `count` bookings in this state."""
-        hers = await self.having("confirmed", "alice") | await self.having("requested", "alice")
-        free_hours = sorted(set(HOURS) - {booking.hour for booking in hers.values()})
+        bookings = await self.having("confirmed", "alice") | await self.having("requested", "alice")
+        free_hours = sorted(set(HOURS) - {booking.hour for booking in bookings.values()})
         missing = count - len(await self.having(state, "alice"))
         for hour in self.rng.sample(free_hours, max(missing, 0)):
             await self.book(self.alice, hour)
@@ -99,8 +99,8 @@ class Screen:
         await called(self.node, self.admin, f"/api/v1/bookings/{booking_id}/{action}", {})
 
     async def remove_first(self, state, action):
-        hers = await self.having(state, "alice")
-        await self.act(min(hers, key=lambda key: hers[key].hour), action)
+        bookings = await self.having(state, "alice")
+        await self.act(min(bookings, key=lambda key: bookings[key].hour), action)
 
 
 class Book(Screen):

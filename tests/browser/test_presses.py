@@ -1,4 +1,4 @@
-"""A press acts on what she saw: repeated taps and keys, the focus, late answers, and codes that are shown once."""
+"""A press acts on what was shown: repeated taps and keys, the focus, late answers, and codes that are shown once."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ async def test_second_press_on_cancel_keeps_the_next_booking(node: Node, open_pa
     await expect(row(page, first)).to_have_count(0)
     if by_key:
         await expect(row(page, second)).to_be_focused()
-        await page.keyboard.press("Enter")  # No timer protects her any more.
+        await page.keyboard.press("Enter")  # No timer protects the user any more.
         await at_rest(page)
     assert await live_hours(node) == [12, 14]
 

@@ -98,7 +98,7 @@ async def test_live_update_mutates_only_affected_desk(
     bob = await node.user("bob")
     page = await open_book_as_visitor(node, open_page, "hub", TUESDAY, device=device)
     await skip_random_delays(page)
-    # She picks a desk that Bob leaves free, because a suggestion would move on with each of his bookings.
+    # The user picks a desk that Bob leaves free, because a suggestion would move on with each of his bookings.
     await page.evaluate("location.hash += '&desk=hub/D3'")
     await expect(bar(page).get_by_role("heading", name="Desk D3")).to_be_visible()
     await start_chip(page, "10:00").check()

@@ -1,4 +1,4 @@
-"""Browser tests of a customer's way to her ticket on a small phone: the suggested desk, the plan, and what is left out."""
+"""Browser tests of a customer's way to the ticket on a small phone: the suggested desk, the plan, and what is left out."""
 
 import pytest
 

@@ -270,7 +270,7 @@ async def test_desktop_has_week_and_plan_and_works_by_keyboard(
     await press_enter(page.locator(":focus"))
     await expect(page.get_by_role("gridcell", name="Desk A2, 12:00, yours")).to_be_visible()
     await expect(page.get_by_role("button", name="Undo: Desk A2")).to_be_focused()
-    # The day is dimmed while it is read again after her booking.
+    # The day is dimmed while it is read again after the booking.
     await page.wait_for_timeout(1000)
     await expect(stage(page)).to_have_css("opacity", "1")
     await assert_accessible(page)
@@ -339,7 +339,7 @@ async def test_customer_checks_in_without_a_week_and_can_still_cancel_before_the
 async def test_every_week_keeps_each_days_hours_and_skips_no_week(
     office: PassOffice, open_page: OpenPage
 ) -> None:
-    """With the weekend closed, the week reaches into the next one, where she has booked Tuesday."""
+    """With the weekend closed, the week reaches into the next one, where Alice has booked Tuesday."""
     await office.set(hours={"sat": None, "sun": None})
     await office.book(3, 9, "A2", slots=9)
     await office.book(5, 9, "A2", slots=4)

@@ -7,12 +7,12 @@ export const inheritedPolicy = (space, who) =>
   space.group_policies.find(({ group }) => who?.groups.some(({ id }) => id === group.id))?.policy ??
   space.policy;
 
-/** Return a user's policy for a space's desks: her personal limits, or else the inherited ones. */
+/** Return a user's policy for a space's desks: the personal limits, or else the inherited ones. */
 export const deskPolicy = (space, who) =>
   who?.own_policies?.find((own) => own.space_id === space.id)?.policy ?? inheritedPolicy(space, who);
 
 /**
- * Return the policy that applies to a user and seat: the room policy for a room, else her desk policy.
+ * Return the policy that applies to a user and seat: the room policy for a room, else the user's desk policy.
  * Returns null for administrators and the space's staff.
  */
 export function policyOf(space, who, seat) {

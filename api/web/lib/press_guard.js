@@ -1,4 +1,4 @@
-// Makes a press act on what the user saw when she chose it.
+// Makes a press act on what the user saw when choosing it.
 //
 // A finger stays where it is while the page changes. So before each paint, this module compares the visible controls with
 // those of the previous frame. A control that writes is *held* if it has taken another control's place or focus, or has
@@ -37,7 +37,7 @@ let finger = null;
 let focus = { node: null, meaning: "" };
 /** @type {Element | undefined} The dialog of the previous frame. */
 let topDialog;
-/** @type {{ field: Element | null, meaning: string }} The field that she has last typed in, and its submit button then. */
+/** @type {{ field: Element | null, meaning: string }} The field that was last typed in, and its submit button then. */
 let typed = { field: null, meaning: "" };
 let scroll = { top: 0, height: 0 }; // The position and length of the previous frame's page or dialog.
 /** @type {Set<{ meaning: string }>} A hold belongs to a meaning, so that it outlasts a redraw. */
@@ -84,7 +84,7 @@ const nextKey = () => new Promise((done) => addEventListener("keydown", done, { 
 
 /**
  * Hold the writing controls that stand where another control stood. After the user's own input, such as a tap that opens
- * a menu, she expects the change, and only her finger's place counts, until she turns to the keyboard.
+ * a menu, the user expects the change, and only the finger's place counts, until a key is pressed.
  * @param {Spot[]} spots
  */
 function holdDisplacing(spots) {
@@ -111,9 +111,9 @@ function compare() {
   const node = document.activeElement;
   const meaning = meaningOf(node);
   const dialog = findAll(document, "dialog:modal").at(-1);
-  isByUser ||= dialog !== topDialog; // A dialog opens and closes at her request, even if that takes a while.
+  isByUser ||= dialog !== topDialog; // A dialog opens and closes on request, even if that takes a while.
   const { scrollTop, scrollHeight } = dialog ?? document.documentElement;
-  // She has scrolled, unless the page has moved itself because its length has changed.
+  // The user has scrolled, unless the page has moved itself because its length has changed.
   const isScrolled = !isByUser && scrollTop !== scroll.top && scrollHeight === scroll.height;
   if (hasChanged && !isScrolled) holdDisplacing(spots);
   const inheritsFocus = meaning !== focus.meaning && (node === focus.node || !focus.node?.isConnected);
@@ -185,7 +185,7 @@ listen("input", ({ target: field }) => {
   typed = { field, meaning: meaningOf(field.form && find(field.form, "button:not([type=button])")) };
 });
 
-/** Return whether Enter in the field that she has filled made this click. The button's place does not matter then. */
+/** Return whether Enter in the last edited field made this click. The button's place does not matter then. */
 const submitsTyped = ({ detail, target }) =>
   !detail && document.activeElement === typed.field && meaningOf(target) === typed.meaning;
 

@@ -1,4 +1,4 @@
-// What the user has chosen: a date, a start, a length and perhaps a desk. Only her own taps change it.
+// What the user has chosen: a date, a start, a length and perhaps a desk. Only the user's taps change it.
 //
 // A space or a day may not have these hours or this desk. A screen then shows the nearest that it has, and says so, but
 // the choice stays as it is. The address holds the choice beside the space, so it survives a reload and a log-in.
@@ -12,14 +12,14 @@ const TIME = /^(([01]\d|2[0-3]):[0-5]\d|24:00)$/;
 const minuteOf = (time) => Number(time.slice(0, 2)) * 60 + Number(time.slice(3));
 
 export class Choice {
-  /** The local date, or "" if she has chosen none. */
+  /** The local date, or "" if the user has chosen none. */
   date = "";
-  /** The local time, such as "14:00", or "" if she has chosen no hours. */
+  /** The local time, such as "14:00", or "" if the user has chosen no hours. */
   start = "";
   minutes = 0;
-  /** Whether she chose a named part of the day, which means as much of it as is left. */
+  /** Whether the user chose a named part of the day, which means as much of it as is left. */
   isPart = false;
-  /** Her desk as "space/seat", or "". Two spaces may use the same seat ID. */
+  /** The chosen desk as "space/seat", or "". Two spaces may use the same seat ID. */
   desk = "";
 
   /** Read the parameters of an address. `hours` is like "14:00-16:00". Invalid values count as not chosen. */
@@ -53,7 +53,7 @@ export class Choice {
     return time === "00:00" ? "24:00" : time;
   }
 
-  /** Return the ID of her desk if it is in this space, or "". */
+  /** Return the ID of the chosen desk if it is in this space, or "". */
   seatIn({ id }) {
     return this.desk.startsWith(`${id}/`) ? this.desk.slice(id.length + 1) : "";
   }
@@ -78,7 +78,7 @@ export class Choice {
 
   /**
    * Record a tap on the time control, and return the hours to show. `hours` and `tapped` are the control's report. A tap
-   * on a start leaves her length as it is, and a tap on a length leaves her start.
+   * on a start leaves the length as it is, and a tap on a length leaves the start.
    */
   tap(day, hours, tapped) {
     const isFresh = !this.start || this.isPart;
@@ -98,7 +98,7 @@ export class Choice {
   }
 
   /**
-   * Return the slots of a day that hold what is left of her hours, as {first, last}, or null if nothing is left. The
+   * Return the slots of a day that hold what is left of the chosen hours, as {first, last}, or null if none is. The
    * notice period is that of the seat in `row`, or of any desk.
    */
   hoursOn(day, row = -1) {
@@ -110,15 +110,15 @@ export class Choice {
       (slot, at) => at >= ahead && dateOf(slot.starts_at) === date && minutesLate(slot) > -space.slot_minutes,
     );
     if (nearest < 0) return null;
-    // Her own start stays, so that she reads why it is refused. A substitute must lie after the notice period.
+    // A chosen start stays, so the user reads why it is refused. A substitute must lie after the notice period.
     const first = minutesLate(slots[nearest]) > 0 ? Math.max(nearest, day.earliest(row)) : nearest;
     if (first === slots.length || slots[first].isOnLaterDate) return null;
-    // Time that has passed is lost, but a space that opens later keeps her length.
+    // Time that has passed is lost, but a space that opens later keeps the chosen length.
     const minutesLeft = this.minutes - (first > 0 ? Math.max(0, minutesLate(slots[first])) : 0);
     return minutesLeft > 0 ? day.hoursFrom(first, minutesLeft) : null;
   }
 
-  /** Return whether these slots are her hours. Any slots are, if she has chosen none. */
+  /** Return whether these slots are the chosen hours. Any slots are, if the user has chosen none. */
   isMetBy(day, hours) {
     const isSameStart = clock(day.slots[hours.first].starts_at) === this.start;
     const isSameLength = lengthOf(hours) * day.space.slot_minutes === this.minutes;

@@ -185,7 +185,7 @@ export class Company {
     const hours = this.hoursLeft(person);
     if (!hours) return;
     const { state } = this;
-    // The user keeps her own hours if the colleague is there during any of them.
+    // The user keeps the chosen hours if the colleague is there during any of them.
     if (hours.last < state.hours.first || hours.first > state.hours.last) state.choose(hours);
     await this.pickNear(person.login);
   }

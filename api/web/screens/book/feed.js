@@ -152,7 +152,7 @@ export class DayFeed {
       return;
     }
     // An event with a unit and a group id concerns a group's passes, which the user may share.
-    // Her own event may have changed her waitlist entries and her remaining limits.
+    // The user's own event may have changed the waitlist entries and the remaining limits.
     if (isOwn) this.reload();
     else if (data.unit && data.group_id) this.reloadSpread();
     const places = placesOf(event, me).filter((place) => this.shows(place));
@@ -198,7 +198,7 @@ export class DayFeed {
   }
 }
 
-/** Return what one of the user's own events changes in her bookings, as `BookState.apply` takes it. */
+/** Return what one of the user's own events changes in the bookings, as `BookState.apply` takes it. */
 function bookingChangeOf({ data, id }) {
   if (!data.booking_id || !data.status) return {};
   if (!isLive(data)) return { endedId: data.booking_id };

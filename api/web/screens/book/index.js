@@ -36,7 +36,7 @@ const RETRY_MS = 3_000;
 
 /** @type {Choice | null} The choice that is not booked yet. It returns when the user comes back from another screen. */
 let openChoice = null;
-/** The last member in this tab and the desk that she picked, which the next member must not inherit. */
+/** The last member in this tab and that member's picked desk, which the next member must not inherit. */
 let lastPick = { userId: "", desk: "" };
 
 /** Resolve with the result of `read`, showing the error and retrying until the cluster responds. */
@@ -62,7 +62,7 @@ function firstChoice(parameters) {
   return choice;
 }
 
-/** Put the user's choice into the address. A visitor who has chosen nothing gets her usual space when she logs in. */
+/** Put the user's choice into the address. A visitor who has chosen nothing gets the usual space at log-in. */
 function keepChoice({ choice, isBooked, space }, member) {
   const isSpaceChosen = choice.date || route().parameters.space;
   note("book", {

@@ -21,7 +21,7 @@ export class Member {
   /** @type {Company | null} */
   company = null;
 
-  /** Read the member's week, which also tells her usual space, desk and hours. `whom` is a represented user's id. */
+  /** Read the member's week, which also names the usual space, desk and hours. `whom` is a represented user's id. */
   static async load(whom = "") {
     const spaceId = chosenSpaceId() ?? "";
     const week = new Week(spaceId, whom);
@@ -58,7 +58,7 @@ export class Member {
     return this.preferences?.forOther(id);
   }
 
-  /** Let a deputy switch to the week of a person whom she represents. */
+  /** Let a deputy switch to the week of a represented person. */
   offerOtherWeeks(state) {
     const { preferences, week } = this;
     const forWhom = preferences?.forWhom(week.whom);
@@ -72,7 +72,7 @@ export class Member {
     week.choices.append(forWhom);
   }
 
-  /** Build the line that says what is left of her passes, for `date` if there is one. */
+  /** Build the line that says what is left of the member's passes, for `date` if there is one. */
   balance(space, date = "") {
     const line = balanceLine(space, date);
     this.stops.push(line.stop);

@@ -17,23 +17,23 @@ import { bestDesk } from "./best_desk.js";
  * @typedef {object} Habits what a member usually books on a date
  * @property {SeatRef[]} [favourites]
  * @property {string} [usualSeatId]
- * @property {string} [weekSeatId] the desk that her week offers
- * @property {[string, string]} [times] the local start and end that her week offers
+ * @property {string} [weekSeatId] the desk that the member's week offers
+ * @property {[string, string]} [times] the local start and end that the member's week offers
  *
  * @typedef {object} Situation
  * @property {Day} day
  * @property {Readonly<import("./choice.js").Choice>} choice
- * @property {Hours} hours the slots that stand for her choice on this day
+ * @property {Hours} hours the slots that stand for the user's choice on this day
  * @property {number[]} deskRows the desks that match the filters
- * @property {Booking[]} bookings her live bookings in all spaces
+ * @property {Booking[]} bookings the user's live bookings in all spaces
  * @property {Habits} habits
- * @property {string} whom the ID of the person for whom she books, or "" for herself
+ * @property {string} whom the ID of the represented person, or "" for the user's own booking
  * @property {string} offeredId the desk that was offered last, which stays on offer while it is free
- * @property {string} lostId the offered desk that another user has taken since her last tap, or ""
+ * @property {string} lostId the offered desk that another user has taken since the last tap, or ""
  * @property {number} now the cluster's time in epoch milliseconds
  * @property {number} seed the device's random number
  *
- * @typedef {Cells & { booking?: Booking }} OwnSeat a seat that she holds; a fixed desk has no booking
+ * @typedef {Cells & { booking?: Booking }} OwnSeat a seat that the user holds; a fixed desk has no booking
  *
  * @typedef {{ kind: "day-over", date: string }
  *   | { kind: "other-hours" | "usual-hours" | "seated" | "one-desk" }
@@ -56,15 +56,15 @@ export const isDesk = (day, row) => !day.rows[row].seat.capacity;
 const contains = (outer, inner) => outer.first <= inner.first && inner.last <= outer.last;
 
 /**
- * Return whether her booking rules out another desk. The general refusal would advise her to cancel it, which a deadline
- * may forbid, or to give away a fixed desk.
+ * Return whether the user's booking rules out another desk. The general refusal would advise cancelling it, which a deadline
+ * may forbid, or giving away a fixed desk.
  * @type {(refusal: { code?: string } | null, ownDesks: OwnSeat[]) => boolean}
  */
 const forbidsSecondDesk = (refusal, ownDesks) =>
   refusal?.code === "seated-elsewhere" && ownDesks.some(({ booking }) => booking);
 
 /**
- * Return the user's own desk if it covers her hours and she has picked no other. Otherwise return her picked desk if it
+ * Return the user's own desk if it covers the chosen hours and no other is picked. Else return the picked desk if it
  * is free, or else the best other desk, or else that none is free.
  * @param {Situation} situation
  * @returns {DeskOffer | FullOffer | OwnOffer}
@@ -82,7 +82,7 @@ export function offerFor(situation) {
 
   const keepsDesk = pickedRow !== undefined && day.isVacant(pickedRow, hours.first, hours.last);
   const row = keepsDesk ? pickedRow : bestRow(situation, [pickedId, offeredId]);
-  // The day's limits are the user's, and say nothing about a person for whom she books.
+  // The day's limits are the user's, and say nothing about a represented person.
   const refusal = whom ? null : day.refusal(hours.first, hours.last, row);
   const notes = [...timeNotes(situation), ...deskNotes(situation, row), ...limitNotes(situation, refusal)];
   for (const own of ownDesks) notes.push({ kind: "own-desk", own, isSecond: row !== undefined && !refusal });
@@ -116,7 +116,7 @@ export function ownSeats(day, bookings, { first, last }) {
 }
 
 /**
- * Return the desks at which the user herself sits during her hours, unless she books for another person.
+ * Return the desks at which the user sits during the chosen hours, unless the booking is for another person.
  * @param {Pick<Situation, "bookings" | "day" | "hours"> & { whom?: string }} situation
  */
 export function ownDesksOf({ bookings, day, hours, whom }) {
@@ -125,8 +125,8 @@ export function ownDesksOf({ bookings, day, hours, whom }) {
 }
 
 /**
- * Return the row of the best desk that is free for her hours. The desks `wantedIds` come first, then her favourites, her
- * usual desk, her recent desks, and the desk that her week offers.
+ * Return the row of the best desk that is free for these hours. The desks `wantedIds` come first, then the favourites, the
+ * usual desk, the recent desks, and the desk that the member's week offers.
  * @type {(situation: Situation, wantedIds: string[]) => number | undefined}
  */
 export function bestRow({ bookings, day, deskRows, habits, hours, seed }, wantedIds) {
@@ -144,8 +144,8 @@ export function bestRow({ bookings, day, deskRows, habits, hours, seed }, wanted
 }
 
 /**
- * Return the move that would give the user her hours without a second desk. Her booking keeps its desk, unless that
- * is taken or she has picked the offered one.
+ * Return the move that would give the user the chosen hours without a second desk. The booking keeps its desk, unless that
+ * is taken or the user has picked the offered one.
  * @type {(situation: Situation, ownDesks: OwnSeat[], offeredRow: number | undefined, isPicked: boolean) => Move | undefined}
  */
 function moveOf({ day, hours, now }, ownDesks, offeredRow, isPicked) {
@@ -206,7 +206,7 @@ function otherHours({ day, deskRows, hours: { first, last } }) {
 }
 
 /**
- * Return the hours on which a day opens: the chosen ones, or those of the member's week if she has or can get a desk
+ * Return the hours on which a day opens: the chosen ones, or those of the member's week if the member has or can get a desk
  * then, or else the first free hours. Return null if the day has no slot left.
  * @type {(day: Day, choice: Situation["choice"], habits: Habits) => Hours | null}
  */

@@ -85,7 +85,7 @@ const warnings = ({ notes }, place, context) =>
   [...noteTexts(notes, context), passNeededText(place)].filter(Boolean).map((text) => noteLine(text, "warn"));
 
 /**
- * Build a deputy's dropdown of the people for whom she may book.
+ * Build a deputy's dropdown of the people whom the deputy represents.
  * @param {Context} context
  */
 function ownerChoice({ member, state }) {
@@ -110,7 +110,7 @@ export function pendingView({ place, text }, { state }) {
 }
 
 /**
- * Say that no desk is free, and offer other hours, other spaces at her hours, and the waitlist.
+ * Say that no desk is free, and offer otthe chosen hours, other spaces at the chosen hours, and the waitlist.
  * @type {View<FullOffer>}
  */
 export function fullView(offer, context) {
@@ -137,7 +137,7 @@ export function fullView(offer, context) {
 }
 
 /**
- * Build the row of the other spaces that have a desk at her hours, which fills once they have been read.
+ * Build the row of the other spaces that have a desk at the chosen hours, which fills once they have been read.
  * @param {Context} context
  */
 function spaceButtons({ member, stage, state }) {

@@ -38,7 +38,7 @@ export function summaryOf(place) {
   return [seat, whenOf(space, place, true), hours, space.name].filter(Boolean).join(" · ");
 }
 
-/** Name a desk that the user has on this day. `isSecond` adds that she is about to book another beside it. */
+/** Name a desk that the user has on this day. `isSecond` adds that the user is about to book another beside it. */
 export function ownDeskText(day, own, isSecond) {
   const what = placeOf(day.space, day.date, own.booking ?? day.place(own.row, own.first, own.last), true);
   return translate(isSecond ? "book.second-desk" : "book.besides", { what });

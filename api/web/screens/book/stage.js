@@ -175,7 +175,7 @@ export class Stage {
     this.isUnfolded = true;
   }
 
-  /** Open a new plan on the user's area: her desk of that day, her usual desk, or else a free desk. */
+  /** Open a new plan on the user's area: the desk of that day, the usual desk, or else a free desk. */
   openPlan() {
     const { cells, day, deskRows, habits } = this.state;
     if (!this.plan.isFresh || this.map.hidden) return;

@@ -22,7 +22,7 @@ import { bestRow, isDesk, offerFor, openingHours, ownSeats } from "./offer.js";
  *
  * @typedef {object} Change
  * @property {"date" | "hours" | "filter" | "tap" | "dismissal" | "own" | "request" | "day" | "read" | "event"} cause
- *   "own" is a tap on her own seat, "day" a day that replaces the displayed one, and "read" the same day read again
+ *   "own" is a tap on the user's seat, "day" a day that replaces the displayed one, and "read" the same day read again
  * @property {number[][]} cells the changed cells, as [row, column]
  * @property {boolean} isSurprise whether the offer has been replaced without a tap
  */
@@ -30,7 +30,7 @@ import { bestRow, isDesk, offerFor, openingHours, ownSeats } from "./offer.js";
 const NEWS = ["day", "read", "event"];
 
 /**
- * Return whether a change comes from the user, and so may have changed her choice.
+ * Return whether a change comes from the user, and so may have changed the choice.
  * @param {Change} change
  */
 export const isTap = ({ cause }) => cause !== "request" && !NEWS.includes(cause);
@@ -64,7 +64,7 @@ export class BookState {
   #bookings = new Map();
   /** @type {number[]} */
   #matchingRows = [];
-  /** @type {Place | null} The slot of her own seat that the user has tapped. */
+  /** @type {Place | null} The tapped slot of the user's own seat. */
   #opened = null;
   /** @type {OpenRequest | null} */
   #request = null;
@@ -129,7 +129,7 @@ export class BookState {
     return this.#offer;
   }
 
-  /** The ID of the person for whom the user books, or "" for herself. A booking that starts at once is hers. */
+  /** The ID of the represented person, or "" for none. A booking that starts at once is always the user's own. */
   get whom() {
     return this.#startsNow() ? "" : this.#whom;
   }
@@ -270,7 +270,7 @@ export class BookState {
   }
 
   /**
-   * Record a tap on a seat in the plan or the list. A desk becomes her choice, even if it is not free at these hours.
+   * Record a tap on a seat in the plan or the list. A desk becomes the choice, even if it is not free at these hours.
    * @param {number} row
    */
   pressSeat(row) {
@@ -295,7 +295,7 @@ export class BookState {
   }
 
   /**
-   * Record a click on a cell that is not free. Her own cell opens its booking.
+   * Record a click on a cell that is not free. The user's own cell opens its booking.
    * @type {(row: number, column: number) => void}
    */
   pressCell(row, column) {
@@ -356,7 +356,7 @@ export class BookState {
   }
 
   /**
-   * Make the confirmed seat and time her choice, so that it outlasts a log-in. The offer stays as she has read it.
+   * Make the confirmed seat and time the choice, so that it outlasts a log-in. The offer stays as the user read it.
    * @param {Place} place
    */
   confirm(place) {

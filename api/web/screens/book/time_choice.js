@@ -114,7 +114,7 @@ export class TimeChoice {
   }
 
   durationChip(duration) {
-    // A tap on the checked chip counts too, because the page may have checked it in place of her choice.
+    // A tap on the checked chip counts too, because the page may have checked it in place of the user's choice.
     const click = () => this.pickDuration(duration);
     const chip = pick({ name: `duration-${this.id}`, on: { click } }, duration.name);
     chip.classList.toggle("named", Boolean(duration.hours));

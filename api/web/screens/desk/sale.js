@@ -32,7 +32,7 @@ export class Sale {
   /** @type {{text: string, key: string} | null} The last grant that was not confirmed. Its retry has the same key. */
   attempt = null;
 
-  /** Offer a sale to this member if `cost` is beyond her balance, and withdraw the offer otherwise. */
+  /** Offer a sale to this member if `cost` is beyond the member's balance, and withdraw the offer otherwise. */
   update(cost, userId) {
     if (!cost && this.offer?.userId === userId) return; // Keep what was typed while no desk is chosen.
     if (!cost || cost.affordable) return this.withdraw();

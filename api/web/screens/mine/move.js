@@ -208,7 +208,7 @@ const isRepeated = ({ scope }) => Boolean(scope) && scope.read() !== "one";
 const offered = ({ day, hours, seat }) =>
   seat ? day.place(day.rowOf.get(seat.id), hours.first, hours.last) : null;
 
-/** Say why the dialog offers another seat than the user chose, or none. Return "" if it offers hers. */
+/** Say why the dialog offers another seat than the user chose, or none. Return "" if it offers the chosen one. */
 function otherSeatText(form) {
   const { choice, day, hours, seat, space } = form;
   const seatId = choice.seatIn(space);

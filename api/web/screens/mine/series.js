@@ -58,7 +58,7 @@ function dateRow(item, before, spaceId) {
 
 /**
  * Show the dates that a POST of `body` to `path` would book or move. Resolve with the `exceptions` that the user chose
- * and the `place` of the first date, or with null if the user goes back. `isChosen()` says whether she still wants
+ * and the `place` of the first date, or with null if the user goes back. `isChosen()` says whether the user still wants
  * this series when its dates arrive.
  */
 export async function previewSeries(path, body, spaceId, isChosen) {

@@ -49,7 +49,7 @@ export function showPending(waits) {
 }
 
 /**
- * Report an outcome. A failure stays until the user closes it or books again, because she may be looking elsewhere.
+ * Report an outcome. A failure stays until the user closes it or books again, because it is easily missed.
  * @type {(request: Request, outcome: Outcome) => void}
  */
 export function showOutcome(request, outcome) {

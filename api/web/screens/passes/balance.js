@@ -1,4 +1,4 @@
-// The line that tells a member what is left of her passes and monthly limits, and when they renew.
+// The line that tells a member what is left of the passes and monthly limits, and when they renew.
 
 import { el, setOutdated } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";

@@ -34,8 +34,8 @@ export async function leavingRefund(booking) {
 
 /**
  * Ask for confirmation if cancelling would not refund the full price. Resolve with null if the user keeps the booking,
- * and otherwise with a sentence about the refund, which may be empty. If she has turned to something else before the
- * question is ready, which `isChosen()` may also say, the booking is kept and she is told so.
+ * and otherwise with a sentence about the refund, which may be empty. If the user has turned elsewhere before the
+ * question is ready, which `isChosen()` may also say, the booking is kept and the user is told so.
  */
 export async function confirmRefund(booking, isChosen = () => true) {
   const mayOpen = reserveDialog();

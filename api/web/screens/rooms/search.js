@@ -28,8 +28,8 @@ export class RoomSearch {
   turn = 0;
 
   /**
-   * Create the search form. `onChoice()` is called when the user changes the hours of her `choice`, and `onBook(offer)`
-   * when she clicks a result's Book button.
+   * Create the search form. `onChoice()` is called when the user changes the hours of `choice`, and `onBook(offer)`
+   * when the user clicks a result's Book button.
    */
   constructor({ choice, onChoice, onBook }) {
     this.choice = choice;
@@ -83,7 +83,7 @@ export class RoomSearch {
     return [...rows.keys()].filter((row) => rows[row].seat.capacity >= Number(this.people.value));
   }
 
-  /** Return the last slot of a meeting from slot `first`. It has the duration that she chose, as far as the room is free. */
+  /** Return the last slot of a meeting from slot `first`. It has the chosen duration, as far as the room is free. */
   lastSlotFrom(row, first) {
     let { last } = this.day.hoursFrom(first, this.choice.minutes || 1);
     while (last > first && this.day.over(row, first, last) !== "free") last -= 1;

@@ -39,7 +39,7 @@ export const elsewhere = (week, { space_id: id }) => (id === week.spaceId ? "" :
 
 export const isBeyondHorizon = (day) => day.refusal?.code === "beyond-horizon";
 
-/** Return the days that get a row: those that can be booked already or hold something of hers, and always the first. */
+/** Return the days that get a row: those that are bookable or hold something of the member's, and always the first. */
 export function listedDays(days) {
   const holdsSomething = (day) => day.bookings.length > 0 || day.fixed_desk || day.waiting;
   return days.filter((day, at) => at === 0 || !isBeyondHorizon(day) || holdsSomething(day));

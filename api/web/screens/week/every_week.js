@@ -52,7 +52,7 @@ export function everyWeek(week) {
 function desksToRepeat({ space, data }) {
   const isPlan = (desk) => {
     const isAhead = Date.parse(desk.starts_at) > clusterNow();
-    // A booking for the rest of today does not have the hours that she wants on that weekday.
+    // A booking for the rest of today does not have the hours that the member wants on that weekday.
     const isCutShort =
       dateOf(desk.created_at) === dateOf(desk.starts_at) && clock(desk.created_at) >= data.starts;
     return desk.space_id === space.id && !roomOf(desk) && slotsOf(desk) > 0 && isAhead && !isCutShort;

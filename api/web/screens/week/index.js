@@ -1,4 +1,4 @@
-// The member's week, on which Book opens: today's booking, then the next open days, each with her desk or a button that
+// The member's week, on which Book opens: today's booking, then the next open days, each with its desk or a button that
 // books one. On a wide screen it stands beside the day's plan. All of it comes from one read, GET /api/v1/me/week.
 //
 // The week is for a member with a habit, a fixed desk or a team. Anyone else gets only a check-in that is due.
@@ -153,7 +153,7 @@ export class Week {
     const { type, data } = event;
     const id = this.whom || user()?.id;
     if (!this.data) {
-      if (data.user_id === id) this.live.soon(); // The read in flight may have missed her change.
+      if (data.user_id === id) this.live.soon(); // The read in flight may have missed the member's change.
       return;
     }
     const { days, timezone, usual_seat_id: usual, team_size: teamSize } = this.data;

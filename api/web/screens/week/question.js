@@ -1,4 +1,4 @@
-// Tells a member once who sees where she sits, or asks her. Either button stores her answer, so it is not shown again.
+// Says once who sees where a member sits, or asks. Either button stores the answer, so it is not shown again.
 
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
