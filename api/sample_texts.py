@@ -6,7 +6,7 @@ DEMO = "demo"  # The name of the cluster that `deskraft demo` starts. Its page o
 # The id of the group of sample users. Sample texts are translated only if this group exists.
 SAMPLE_GROUP = "sample"
 SAMPLE_LOGIN = "sample-anna"  # The sample employee, a member of that group.
-# The hourly customer as whom a local visitor tries the demo. She is in no group, because a group would be her team.
+# The hourly customer as whom a local visitor tries the demo. The customer is in no group, which would count as a team.
 SAMPLE_CUSTOMER = "sample-marta"
 SAMPLE_TEXTS = (
     ("Myasnitskaya Coworking", "Коворкинг на Мясницкой"),

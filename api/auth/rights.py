@@ -42,7 +42,7 @@ class _Overlay:
 
 
 def without_role(state: State, user_id: str) -> State:
-    """Return a view of the state in which the rules treat this user as a member, even if she is an administrator.
+    """Return a view of the state in which the rules treat this user, even an administrator, as a member.
 
     The state itself must not change, because entries are applied while a read waits.
     """

@@ -35,7 +35,7 @@ class SampleBody(Body, frozen=True):
     """Which sample member to log in as."""
 
     customer: Annotated[
-        bool, Meta(description="The hourly customer instead of the employee, if the sample data has her.")
+        bool, Meta(description="The hourly customer instead of the employee, if the sample data has one.")
     ] = False
 
 
@@ -48,7 +48,7 @@ def sample_member(context: RequestContext, state: State, *, as_customer: bool = 
     if employee is None or SAMPLE_GROUP not in state.accounts.groups_of(employee.id):
         return None
     customer = state.user_by_login_key(login_key_of(SAMPLE_CUSTOMER))
-    # The sample data of earlier releases has no customer, so a person may have registered her login.
+    # The sample data of earlier releases has no customer, so a person may have registered that login.
     if customer is None or customer.password_hash != NO_PASSWORD:
         customer = employee
     if _is_protected(state, employee) or _is_protected(state, customer):

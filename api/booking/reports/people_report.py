@@ -141,7 +141,7 @@ async def _total_and_rows(
 
 
 async def _named_people(state: State, tally: PeopleTally) -> dict[int, _Person]:
-    """Return the tally's people who still have a name. A guest's booking is not archived while it has her name."""
+    """Return the tally's people who still have a name. A booking is not archived while it has a guest's name."""
     people: dict[int, _Person] = {}
     async for user in paced(list(state.accounts.users.values())):
         key = person_key(user.id)

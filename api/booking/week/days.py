@@ -1,4 +1,4 @@
-"""Builds one day of a member's week: her bookings, her fixed desk, and an offer if she has no desk that she can use."""
+"""Builds one day of a member's week: the bookings, the fixed desk, and an offer if the member has no usable desk."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Finds a member's usual desk and hours from her recent and coming bookings.
+"""Finds a member's usual desk and hours from recent and coming bookings.
 
 A series is one decision, however many dates it has. So it sets the hours of its own weekdays, but counts as a single booking
 for the other days.
@@ -33,7 +33,7 @@ DAY_MINUTES = 24 * 60
 @dataclass(frozen=True, slots=True)
 class Habit:
     """What a member usually books in one space. Without bookings there, `seat_id` is empty and the hours are
-    those of her other spaces. Without any bookings, `hours` is None.
+    those of the member's other spaces. Without any bookings, `hours` is None.
     """
 
     seat_id: str

@@ -83,7 +83,7 @@ async def test_suggestions_rank_seats_by_distance_to_colleague(node: Node) -> No
         return [(each["seat_id"], "near" in each["reasons"]) for each in items]
 
     usual = await best(near="bob")
-    assert await best() == usual, "she hides"
+    assert await best() == usual, "the colleague is hidden"
     await show_to(node, alice, "everybody")
     assert {seat for seat, _ in await best()} == {seat for seat, _ in usual}
     assert all(near for _, near in await best())

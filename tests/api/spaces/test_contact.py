@@ -1,4 +1,4 @@
-"""A space's contact line reaches a member wherever she is sent to the front desk."""
+"""A space's contact line appears wherever a member is sent to the front desk."""
 
 from msgspec.structs import replace
 

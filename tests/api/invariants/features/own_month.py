@@ -35,7 +35,7 @@ class Visit:
 
 
 class OwnMonthPlans(Machine):
-    """Predicts one member's balance from the months that she has bought and the dates that she has booked.
+    """Predicts one member's balance from the months bought and the dates booked.
 
     The model has no lots and no advances. It reads from the state only how much of each booking a pack has paid for.
     """
