@@ -1,7 +1,7 @@
 """The role of a node that is set up again, by `cluster replace`, `move`, `restore` or `recover`.
 
 The cluster stores a future voter as a learner until it has caught up, so its record alone does not tell the two apart. Only the
-node's join file does, and the operator may have deleted her copy of it.
+node's join file does, and the operator may have deleted the local copy.
 """
 
 from __future__ import annotations

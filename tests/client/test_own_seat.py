@@ -15,7 +15,7 @@ TAKEN = "The seat is taken at that time"
 
 @pytest.fixture
 def deskraft(shell: Shell, node: FakeNode) -> Shell:
-    """Return the shell of a member who has booked A1 from 10:00, and has it as her fixed desk from 9:00."""
+    """Return the shell of a member who has booked A1 from 10:00, and has it as a fixed desk from 9:00."""
     assert shell("login", "ada").exit_code == 0
     node.on("POST /book", problem(409, "seat-taken", title=TAKEN, alternatives=[ALTERNATIVE]))
     node.on("GET /api/v1/bookings", ok({"items": [BOOKING], "next": None}))

@@ -116,7 +116,7 @@ async def _bookings(client: Client, wanted: Wanted, user_id: str | None) -> list
 
 
 async def _is_fixed_desk(client: Client, wanted: Wanted) -> bool:
-    """Return whether the caller has the seat at the wanted time although she has no booking of it."""
+    """Return whether the caller has the seat at the wanted time without a booking of it."""
     day = await client.availability(wanted.space_id, wanted.date)
     states = next((seat.slots for seat in day.seats if seat.id == wanted.seat_id), [])
     return any(
