@@ -36,7 +36,12 @@ RARE = (
     "no-checksums",
     "vote-not-kept",
 )
-NEEDED_ROWS = [f"H{number}" for number in (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 15, 16, 17, 18, 21)]
+NEEDED_ROWS = [
+    "unsynced journal", "compaction in place", "acknowledgements without a term", "needless truncation",
+    "early acknowledgements", "stale reads", "commands that raise", "forwarding", "pickle", "disruptive elections",
+    "snapshot recovery", "large entries", "membership changes", "unverified commits", "stale rejections", "busy loop",
+    "missing snapshot", "duplicate votes",
+]  # fmt: skip
 NEEDED_ROWS += [f"invariant {number}" for number in range(1, 8)]
 
 

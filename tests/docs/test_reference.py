@@ -24,7 +24,7 @@ def test_on_demand_pages_list_types_records_and_defects():
     pages = render(ON_DEMAND_PAGES)
     assert "\n## BookBody\n" in pages["types.md"]
     assert "\n### Booking\n" in pages["records.md"]
-    assert "| H3 |" in pages["planted-defects.md"]
+    assert "| stale reads |" in pages["planted-defects.md"]
 
 
 def test_limits_and_lists_of_web_page_match_those_of_server():

@@ -187,7 +187,7 @@ def _votes_counted_plainly(core: Core) -> None:
 def test_duplicated_vote_is_counted_once(guarded: bool) -> None:
     """A vote that is delivered several times counts once. Control: if duplicates are counted, two of five voters elect a leader.
 
-    See guard G5 in docs/internals/consensus.md and H21 in scripts/tools/planted_defects.
+    See guard G5 in docs/internals/consensus.md.
     """
     table = Table(5)
     campaign(table, "n1")
@@ -219,7 +219,7 @@ def test_isolated_member_rejoins_without_raising_the_term(guarded: bool) -> None
     """Pre-vote keeps an isolated member from raising its term. Control: without pre-vote the member rejoins with a higher term
     and deposes the healthy leader.
 
-    See guard G6 in docs/internals/consensus.md and H10 in scripts/tools/planted_defects.
+    See guard G6 in docs/internals/consensus.md.
     """
     table = Table()
     leader = table.bootstrapped()

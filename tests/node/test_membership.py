@@ -423,10 +423,7 @@ def test_membership_change_with_unknown_member_or_duplicate_id_or_address_is_ref
 
 
 def test_second_membership_change_is_refused_while_first_is_pending() -> None:
-    """Two concurrent membership changes could create two disjoint majorities.
-
-    See H13 in scripts/tools/planted_defects.
-    """
+    """Two concurrent membership changes could create two disjoint majorities."""
     table, leader = bootstrapped(5)
     table.isolate("n1")
     node = table.nodes["n1"]

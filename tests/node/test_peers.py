@@ -327,10 +327,7 @@ class Malice:
 
 
 async def test_pickle_payload_is_never_unpickled(net: Net, tmp_path: Path) -> None:
-    """A pickle is not executed when sent as a hello, as an authenticated frame or as a message.
-
-    See H9 in scripts/tools/planted_defects.
-    """
+    """A pickle is not executed when sent as a hello, as an authenticated frame or as a message."""
     bomb = pickle.dumps(Malice(tmp_path / "boom"), protocol=2)
     one, two = await net.end("n1"), await net.end("n2")
     reader, writer = await net.stranger()

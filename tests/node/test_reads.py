@@ -72,7 +72,7 @@ def _unproven(core: Core) -> None:
 def test_deposed_leader_serves_no_stale_read(guarded: bool) -> None:
     """An isolated leader has been replaced but has not stepped down. Control: without a quorum check it serves a stale read.
 
-    See guard G8 in docs/internals/consensus.md and H6 in scripts/tools/planted_defects.
+    See guard G8 in docs/internals/consensus.md.
     """
     table = Table()
     old = table.bootstrapped()
@@ -278,10 +278,7 @@ def test_read_over_slow_link_takes_one_round_trip(on_leader: bool) -> None:
 
 @pytest.mark.parametrize("lost", range(24))
 def test_command_takes_effect_once_whichever_message_is_lost(lost: int) -> None:
-    """The n-th message after submission is lost and its connection breaks, as transports guarantee. The command succeeds once.
-
-    See H8 in scripts/tools/planted_defects.
-    """
+    """The n-th message after submission is lost and its connection breaks, as transports guarantee. The command succeeds once."""
     table = Table()
     leader = table.bootstrapped()
     one = table.followers(leader)[0]
@@ -464,10 +461,7 @@ def test_leader_queue_is_bounded_in_bytes() -> None:
 
 
 def test_oversized_or_malformed_forwarded_command_raises_protocol_error() -> None:
-    """A faulty peer's forwarded commands must not produce an entry that is too large to store or send.
-
-    See H12 in scripts/tools/planted_defects.
-    """
+    """A faulty peer's forwarded commands must not produce an entry that is too large to store or send."""
     table = Table()
     leader = table.bootstrapped()
     one = table.followers(leader)[0]

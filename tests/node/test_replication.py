@@ -46,7 +46,7 @@ def propose(table: Table, leader: Core, *payloads: bytes) -> None:
 def test_ack_from_earlier_term_does_not_commit(guarded: bool) -> None:
     """An ack from the leader's first term arrives two terms later. Control: counting it loses an acknowledged write.
 
-    See guard G1 in docs/internals/consensus.md and H3 in scripts/tools/planted_defects.
+    See guard G1 in docs/internals/consensus.md.
     """
     table = Table(5)
     leader = table.bootstrapped("n1")
@@ -174,7 +174,7 @@ def _neutralised(core: Core) -> None:
 def test_resent_append_does_not_truncate_matching_entries(start: int, end: int, guarded: bool) -> None:
     """A duplicate of an old message leaves newer entries intact. Control: without the guard they are truncated.
 
-    See guard G2 in docs/internals/consensus.md and H4 in scripts/tools/planted_defects.
+    See guard G2 in docs/internals/consensus.md.
     """
     table, node = follower()
     log = log_of(10)
@@ -238,7 +238,7 @@ def test_conflicting_entries_are_replaced_from_first_conflict() -> None:
 def test_unverified_log_tail_is_never_committed() -> None:
     """A mismatching or empty message never advances the commit index over entries that it has not verified.
 
-    See guard G3 in docs/internals/consensus.md and H15 in scripts/tools/planted_defects.
+    See guard G3 in docs/internals/consensus.md.
     """
     table, node = follower()
     stale = log_of(10)
@@ -314,10 +314,7 @@ def test_conflict_with_committed_entry_stops_member() -> None:
     ],
 )
 def test_invalid_entries_in_append_raise_protocol_error(entries: list[Entry]) -> None:
-    """Index gaps, wrong terms and pickled entry types never reach PySyncObj, and only close the connection.
-
-    See H7 and H9 in scripts/tools/planted_defects.
-    """
+    """Index gaps, wrong terms and pickled entry types never reach PySyncObj, and only close the connection."""
     table, node = follower()
     send(table, append(log_of(10), 2, 6, 1))
     before = list(node.alive.journal.entries)
@@ -380,7 +377,7 @@ def test_divergent_follower_catches_up_under_load(guarded: bool) -> None:
     """A follower replaces 300 divergent entries with 300 new entries, under continuous writes and network latency.
 
     Control: if every rejection rewinds the leader by one entry, backtracking takes far longer. See guard G10 in
-    docs/internals/consensus.md and H16 in scripts/tools/planted_defects.
+    docs/internals/consensus.md.
     """
     table = Table()
     leader = table.bootstrapped("n1")
@@ -427,7 +424,7 @@ def test_divergent_follower_catches_up_under_load(guarded: bool) -> None:
 def test_follower_awaiting_snapshot_causes_little_traffic() -> None:
     """A follower behind the trimmed log is hidden from PySyncObj until it has a snapshot. The other members keep serving.
 
-    See guard G11 in docs/internals/consensus.md and H17 in scripts/tools/planted_defects.
+    See guard G11 in docs/internals/consensus.md.
     """
     table = Table()
     leader = table.bootstrapped()
@@ -475,10 +472,7 @@ def test_leader_clears_its_list_of_followers_needing_snapshot_on_stepping_down()
 
 @pytest.mark.system
 def test_entries_at_batch_limit_are_sent_unchunked() -> None:
-    """Even with a queue of maximum-size commands, no entry uses PySyncObj's chunked transfer or exceeds the message limit.
-
-    See H12 in scripts/tools/planted_defects.
-    """
+    """Even with a queue of maximum-size commands, no entry uses PySyncObj's chunked transfer or exceeds the message limit."""
     table = Table(segment_bytes=wal.SEGMENT_BYTES)
     leader = table.bootstrapped()
     away = table.followers(leader)[0]
@@ -499,14 +493,11 @@ def test_entries_at_batch_limit_are_sent_unchunked() -> None:
 
 
 def test_entry_that_would_be_chunked_raises_and_is_not_sent() -> None:
-    """An entry that reaches PySyncObj's chunked transfer raises an error, and no chunk is sent.
-
-    See H12 in scripts/tools/planted_defects.
-    """
+    """An entry that reaches PySyncObj's chunked transfer raises an error, and no chunk is sent."""
     table = Table()
     leader = table.bootstrapped()
     leader.guard.engine.propose(bytes(5 << 20))
-    with pytest.raises(AssertionError, match=r"H12|pickled"):
+    with pytest.raises(AssertionError, match=r"chunked path|pickled"):
         leader.guard.engine.tick()
     assert not any(isinstance(message, m.AppendEntries) and message.entries for _, _, message in table.wire)
 

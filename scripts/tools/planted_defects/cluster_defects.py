@@ -48,7 +48,7 @@ def core_of(node: SimNode) -> Core:
     return node.core
 
 
-# Durability (row H1 of the planted-defects table).
+# Durability.
 
 
 class _NeverSynced:
@@ -144,7 +144,7 @@ def no_checksums(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(wal, "_frame_at", frame_at)
 
 
-# Compaction and recovery (rows H2, H11 and H18 of the planted-defects table).
+# Compaction and recovery.
 
 
 def compaction_in_place(node: SimNode) -> None:
@@ -239,7 +239,7 @@ def bootstrap_from_what_is_applied(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(BootstrapCheck, "awaits", awaits)
 
 
-# How followers handle the leader's messages (rows H4, H15 and H16 of the planted-defects table).
+# How followers handle the leader's messages.
 
 
 def matching_entries_truncated(node: SimNode) -> None:
@@ -301,7 +301,7 @@ def commit_index_believed_whole(node: SimNode) -> None:
     engine.feed = feeding  # type: ignore[method-assign]  # plants the defect
 
 
-# Acknowledgements, reads and commits (rows H3, H5 and H6 of the planted-defects table).
+# Acknowledgements, reads and commits.
 
 
 def effects_before_sync(node: SimNode) -> None:
@@ -374,7 +374,7 @@ def steps_down_early(patch: pytest.MonkeyPatch) -> None:
     patch.setattr("deskraft.node.raft.engine.LEADER_FALLBACK_SECONDS", 0.5)
 
 
-# Command handling (rows H7 and H8 of the planted-defects table).
+# Command handling.
 
 
 class _Raises(State):

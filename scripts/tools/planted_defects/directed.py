@@ -55,7 +55,7 @@ def demand(promise: bool, damage: str) -> None:
         raise DamageError(damage)
 
 
-# Lost commands (row H8 of the planted-defects table).
+# Lost commands.
 
 
 def a_lost_command_ends(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
@@ -77,7 +77,7 @@ def a_lost_command_ends(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
     demand(50 in node.answers or 50 in node.failures, "the caller never hears of its command")
 
 
-# Code execution through pickle (row H9 of the planted-defects table).
+# Code execution through pickle.
 
 struck: list[str] = []
 
@@ -121,7 +121,7 @@ def a_hostile_entry_runs_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> No
     demand(not struck, "an entry ran code of its sender's choice")
 
 
-# Elections (row H10 of the planted-defects table).
+# Elections.
 
 
 def a_cut_off_leader_gives_up(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
@@ -135,7 +135,7 @@ def a_cut_off_leader_gives_up(guarded: bool, _patch: pytest.MonkeyPatch) -> None
     demand(leader.role != "leader", "a second leader, two seconds after it lost its majority")
 
 
-# Snapshot and WAL recovery (rows H11 and H18 of the planted-defects table).
+# Snapshot and WAL recovery.
 
 IDENTITY = data_directory.DiskIdentity(
     1,
@@ -214,7 +214,7 @@ def a_journal_without_its_snapshot_stops(guarded: bool, _patch: pytest.MonkeyPat
     demand(held >= 300, f"started with {held} of 300 entries")
 
 
-# Large log entries (row H12 of the planted-defects table).
+# Large log entries.
 
 
 def no_entry_is_split(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
@@ -230,7 +230,7 @@ def no_entry_is_split(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
     demand(table.agreed(), "a large entry does not reach everybody")
 
 
-# Committing entries that were not matched against the leader's log (row H15 of the planted-defects table).
+# Committing entries that were not matched against the leader's log.
 
 
 def a_tail_nobody_compared_stays_uncommitted(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
@@ -251,7 +251,7 @@ def a_tail_nobody_compared_stays_uncommitted(guarded: bool, _patch: pytest.Monke
     demand(core.guard.commit_index <= 4, f"committed through {core.guard.commit_index}, compared through 4")
 
 
-# Followers that need a snapshot (row H17 of the planted-defects table).
+# Followers that need a snapshot.
 
 
 def a_lagging_member_costs_little(guarded: bool, _patch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""Scenarios for unsafe membership changes (row H13 of the planted-defects table): disjoint majorities and wiped disks.
+"""Scenarios for unsafe membership changes: disjoint majorities and wiped disks.
 
 Most scenarios end by checking that no two members committed different entries at one index, or that no acknowledged write is lost.
 """

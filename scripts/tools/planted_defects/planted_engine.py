@@ -1,4 +1,4 @@
-"""Rows H1 to H21 of the planted-defects table: defects observed in the Raft library, reintroduced as faithfully as possible."""
+"""Defects observed in the Raft library, reintroduced as faithfully as possible."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from scripts.tools.planted_defects.registry import Control, Directed, Elsewhere,
 ENGINE: list[Control] = [
     Control(
         "journal-never-synced",
-        "H1",
+        "unsynced journal",
         "the journal is written and never synced",
         "`node/storage/wal.py`: each frame is synced before the next",
         "writes to the journal are not synced",
@@ -18,7 +18,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "vote-not-kept",
-        "H1",
+        "unsynced journal",
         "a damaged or lost vote file means term 0 and no vote: two leaders in one term",
         "`node/raft/log.py`: term and vote are operations of the same journal",
         "term and vote are not written",
@@ -27,7 +27,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "vote-lost-at-restart",
-        "H1",
+        "unsynced journal",
         "a voter forgets its vote and two leaders share a term, in a scripted scenario",
         "`node/raft/log.py`",
         "a voter comes back without its vote",
@@ -35,7 +35,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "no-checksums",
-        "H1",
+        "unsynced journal",
         "without checksums, data that the disk corrupted is accepted",
         "`node/storage/wal.py`: header and payload have checksums",
         "a frame is accepted on its magic number and length alone",
@@ -44,7 +44,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "compaction-in-place",
-        "H2",
+        "compaction in place",
         "compaction rewrites the journal in place, so a crash in the middle loses its tail",
         "`node/storage/wal.py`: synced data is never rewritten; old segments are deleted whole",
         "after a snapshot the open segment is cleared and rewritten",
@@ -53,7 +53,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "acks-without-term",
-        "H3",
+        "acknowledgements without a term",
         "an acknowledgement of an old term counts in a new one: acknowledged writes are lost",
         "G1, `Guard.on_append_answer`",
         "old acknowledgements are counted",
@@ -61,7 +61,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "matching-entries-truncated",
-        "H4",
+        "needless truncation",
         "a follower truncates matching entries, and each acknowledgement rewinds the leader",
         "G2, `Guard._strip`",
         "nothing is stripped, and the next index goes back",
@@ -70,7 +70,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "resent-message-truncates",
-        "H4",
+        "needless truncation",
         "a resent message truncates a follower's matching entries, in a scripted scenario",
         "G2, `Guard._strip`",
         "nothing is stripped",
@@ -78,7 +78,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "effects-before-sync",
-        "H5, invariant 4",
+        "early acknowledgements, invariant 4",
         "acknowledgements, votes and responses are sent before their data is durable",
         "G7, the gate of the driver",
         "nothing waits for the disk",
@@ -87,7 +87,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "leader-reads-unproven",
-        "H6",
+        "stale reads",
         "a deposed leader answers reads from its own state",
         "G8, `node/raft/read_index.py`",
         "a leader serves reads without confirming its leadership",
@@ -96,7 +96,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "deposed-leader-reads",
-        "H6",
+        "stale reads",
         "a deposed leader answers reads from its own state, in a scripted scenario",
         "G8, `node/raft/read_index.py`",
         "a leader serves reads without confirming its leadership",
@@ -104,7 +104,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "reads-without-index",
-        "H6",
+        "stale reads",
         "members answer reads from their applied state, which may be stale",
         "`node/raft/read_index.py`",
         "reads wait for no index",
@@ -113,7 +113,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "fresh-leader-reads",
-        "H6",
+        "stale reads",
         "a new leader's commit index may be behind writes that its predecessor acknowledged",
         "`Core.own_term_applied`",
         "a new leader returns its commit index at once",
@@ -122,7 +122,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "rule-raises",
-        "H7, invariant 3",
+        "commands that raise, invariant 3",
         "a rule that raises is retried at every tick with its partial changes, and all members stall",
         "refusals are values; `node.raft.core` applies, not the library",
         "one refusal raises, and the entry is tried again",
@@ -131,7 +131,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "request-ids-restart",
-        "H8",
+        "forwarding",
         "request ids restart at 1, so a request receives the response to another",
         "`node/member.py`: random request ids of 63 bits; `node/raft/proposals.py`",
         "each member counts from 1, and again after a restart",
@@ -140,7 +140,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "lost-command-never-ends",
-        "H8",
+        "forwarding",
         "a forwarded command or its response is lost, and the caller waits forever",
         "G9, `node/raft/proposals.py`: sent again to the next leader, ended at its deadline",
         "the command is not resent and has no deadline",
@@ -149,7 +149,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "retry-applied-twice",
-        "H8, invariant 5",
+        "forwarding, invariant 5",
         "a retry is applied a second time",
         "stored outcomes by idempotency key, `State._decide`",
         "a known key is not looked up",
@@ -158,7 +158,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "hostile-entry",
-        "H9",
+        "pickle",
         "any peer that can send an entry can run code on every member",
         "`node/raft/engine.py`: payloads are bytes; `_check_entries` refuses the other kinds",
         "the library's pickle is back and kinds are not checked",
@@ -167,7 +167,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "no-pre-vote",
-        "H10",
+        "disruptive elections",
         "a partitioned member returns many terms ahead and deposes a healthy leader",
         "G6, `node/raft/election.py`",
         "the library sees its peers and campaigns by its own timer",
@@ -175,7 +175,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "no-check-quorum",
-        "H10",
+        "disruptive elections",
         "a leader without a majority stays leader for half a minute",
         "`LEADER_FALLBACK_SECONDS`, `node/raft/engine.py`",
         "the library's default of 30 seconds applies",
@@ -184,7 +184,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "disagreement-clears-journal",
-        "H11",
+        "snapshot recovery",
         "the journal is cleared if it does not match the snapshot exactly",
         "`RaftLog.align`",
         "the library's original comparison is used",
@@ -193,7 +193,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "damaged-dump-is-empty",
-        "H11, invariant 7",
+        "snapshot recovery, invariant 7",
         "a damaged snapshot loads as an empty state, and its member may lead",
         "`data_directory.open_storage`: the member stops",
         "the damage is ignored",
@@ -202,7 +202,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "damaged-install-acknowledged",
-        "H11",
+        "snapshot recovery",
         "an installation that failed is acknowledged as a success",
         "G3b, `SnapshotReceiver.publish`: the whole file is checked first",
         "load errors are ignored",
@@ -211,16 +211,16 @@ ENGINE: list[Control] = [
     ),
     Control(
         "large-entries-in-pieces",
-        "H12",
+        "large entries",
         "an entry larger than the batch size is split, which corrupts it",
         "batches are bounded far below the 4 MiB of a message, `node/raft/engine.py`; the path is an assertion",
         "the library's default of 64 KiB applies",
         Directed(directed.no_entry_is_split),
-        "H12|pickled",
+        "chunked path|pickled",
     ),
     Control(
         "two-changes-at-once",
-        "H13",
+        "membership changes",
         "two changes of membership at once: two leaders, both answering success",
         "`MembershipChanges._refuse_unless_idle`: a change waits until the previous one is applied",
         "a second change is accepted while one is pending",
@@ -229,7 +229,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "change-before-own-entry",
-        "H13",
+        "membership changes",
         "a new leader changes the membership while its predecessor's change may still be undone",
         "`Core.own_term_applied`, checked by `MembershipChanges.request`",
         "a new leader may change the membership at once",
@@ -238,7 +238,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "learner-counts",
-        "H13",
+        "membership changes",
         "learners' copies count towards a majority",
         "`Engine.count` counts only voters",
         "learners are counted",
@@ -247,7 +247,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "wiped-member-votes",
-        "H13, invariant 7",
+        "membership changes, invariant 7",
         "a member that lost its disk rejoins under its name and helps to elect a leader that lacks "
         "entries it had acknowledged",
         "`membership.check_admission`, `Configuration.counts`: a member is identified by its disk",
@@ -257,7 +257,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "empty-disks-elect",
-        "H13, invariant 7",
+        "membership changes, invariant 7",
         "members with wiped disks elect each other and start an empty cluster beside the existing one",
         "`node/raft/bootstrap.py`: a member with an empty disk waits for all members",
         "a member with an empty disk votes like any other",
@@ -266,7 +266,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "removed-leader-leads",
-        "H13",
+        "membership changes",
         "a removed leader keeps leading",
         "`MembershipChanges.request`: the leader transfers leadership first",
         "the leader appends its own removal",
@@ -275,7 +275,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "snapshot-message-commits",
-        "H15",
+        "unverified commits",
         "a snapshot message raises the commit index over log entries that were never matched",
         "G3, `Guard._outgoing_append`: such messages are never sent",
         "a snapshot offer is handled like the library's own message",
@@ -284,7 +284,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "commit-index-believed-whole",
-        "H15",
+        "unverified commits",
         "a follower applies the leader's commit index to its whole log, including unmatched entries",
         "G3, `Guard.on_append_entries`",
         "the commit index is passed on unchanged",
@@ -293,7 +293,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "every-rejection-rewinds",
-        "H16",
+        "stale rejections",
         "rejections of pipelined messages undo the leader's backtracking, so a follower never catches up",
         "G10, `Guard.on_append_answer`",
         "every rejection resets the next index",
@@ -301,7 +301,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "not-yet-storm",
-        "H17",
+        "busy loop",
         "while a follower waits for a snapshot, the leader floods it with messages",
         "G11, `Guard._outgoing_append`: the follower is hidden from the library",
         "the follower stays visible to the library",
@@ -310,7 +310,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "journal-without-snapshot",
-        "H18",
+        "missing snapshot",
         "a trimmed journal without a snapshot starts as an empty state",
         "`data_directory.open_storage`: the member stops",
         "the journal is loaded unchecked",
@@ -319,7 +319,7 @@ ENGINE: list[Control] = [
     ),
     Control(
         "votes-without-voter",
-        "H21",
+        "duplicate votes",
         "one vote delivered three times makes a leader of two among five",
         "G5, `Guard.on_vote`",
         "duplicate votes are counted",

@@ -98,7 +98,7 @@ class Control:
     """One planted defect, with the guard that it removes and the check that must catch it."""
 
     name: str
-    row: str  # The first column: a library defect's id, an invariant or a topic.
+    row: str  # The first column: a topic or an invariant.
     defect: str  # What goes wrong without the safeguard.
     guard: str  # The safeguard and its location in the code.
     removed: str  # How the test disables the safeguard.

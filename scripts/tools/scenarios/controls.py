@@ -175,7 +175,7 @@ def outliers_lead(core: Core) -> None:
 
 
 def two_changes_at_once(core: Core) -> None:
-    """Allow a membership change to start while another change is uncommitted (planted defect H13)."""
+    """Allow a membership change to start while another change is uncommitted."""
     core.changes._refuse_unless_idle = lambda latest: None  # type: ignore[method-assign]
 
 
