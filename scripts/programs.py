@@ -84,6 +84,7 @@ PROGRAMS = (
         "chaos integration/test_deploy.py integration/test_hung_disk.py",
     ),
     Program("prometheus", "the alerts and the dashboard", "integration/test_deploy.py"),
+    Program("systemd-analyze", "the service's unit file", "integration/test_deploy.py", package="systemd"),
 )
 NIGHTLY_PROGRAMS = (Program("minisign", "a release's signature", "scripts/test_artifacts.py"),)
 

@@ -14,7 +14,8 @@ env:
 jobs:
   nightly:
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    # Both tiers take up to 40 minutes and the nightly run 180. The rest is for fixed parts that overrun.
+    timeout-minutes: 300
     container:
       image: python:3.11-trixie
       # The disk faults mount file systems, and the packet faults make network namespaces.
@@ -28,7 +29,7 @@ jobs:
       # The scripts install the other programs that the tests run. This one would become a workstation's system logger.
       - run: apt-get update && apt-get install --yes --no-install-recommends rsyslog-gnutls
       - run: ./scripts/test all
-      - run: ./scripts/nightly
+      - run: ./scripts/nightly --hours 3
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -3,6 +3,11 @@
 from __future__ import annotations
 
 import ast
+import json
+from types import SimpleNamespace
+
+import pytest
+import yaml
 
 from scripts.tools.nightly import mutants, mutations, run
 
@@ -57,6 +62,42 @@ def test_interrupted_part_is_not_judged(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.setattr(run, "NIGHTS", tmp_path)
     assert run.main(["--only", "api"]) == 1
     assert "api: NOT JUDGED" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("hours", "is_short"), [("1", True), ("3", False)])
+def test_report_names_a_search_that_got_only_its_minimum(
+    tmp_path, monkeypatch, capsys, hours, is_short
+) -> None:
+    durations = []
+    monkeypatch.setattr(run, "time", SimpleNamespace(monotonic=lambda: sum(durations)))
+    monkeypatch.setitem(run.PARTS, "planted", (0, lambda *_: durations.append(2 * 3600)))
+    monkeypatch.setattr(run, "_install_programs", lambda: True)
+    monkeypatch.setattr(run, "_run", lambda *_: 0)
+    monkeypatch.setattr(run, "NIGHTS", tmp_path)
+    assert run.main(["--only", "planted,api", "--hours", hours]) == 0
+    assert ("only its minimum of 30 seconds" in capsys.readouterr().out) == is_short
+    parts = json.loads((tmp_path / "runs.jsonl").read_text())["parts"]
+    assert [part["got_only_minimum"] for part in parts] == [False, is_short]
+
+
+def test_no_part_starts_more_workers_than_cores(tmp_path, monkeypatch) -> None:
+    commands = []
+    monkeypatch.setattr(run, "_pytest", lambda _part, _time, *args: commands.append(args))
+    for work in (run._planted, run._variants, run._documents, run._tests):
+        work(run.Part("part", 1), run.Time(1, 1, tmp_path))
+    assert {args[args.index("-n") + 1] for args in commands} == {"auto"}
+
+
+def test_workflow_has_time_for_both_tiers_and_the_searches() -> None:
+    def job(name):
+        return yaml.safe_load((run.ROOT / f".github/workflows/{name}.yml").read_text())["jobs"][name]
+
+    commands = [step["run"].split() for step in job("nightly")["steps"] if "run" in step]
+    (minutes,) = [
+        run._arguments(args).length for program, *args in commands if program == "./scripts/nightly"
+    ]
+    assert minutes >= 180
+    assert job("nightly")["timeout-minutes"] >= job("test")["timeout-minutes"] + minutes
 
 
 def test_nightly_run_selects_test_files_that_use_random_seed() -> None:

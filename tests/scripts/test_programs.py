@@ -10,6 +10,7 @@ from scripts.environment import ROOT
 from scripts.tools.nightly import stock_machine
 from scripts.tools.servers import installed
 from tests.browser.chromium import NoChromiumError, launch_first_usable
+from tests.integration.support import proxies
 
 REQUIRED = "DESKRAFT_REQUIRE_PROGRAMS"
 SNAP_STUB = """#!/bin/sh
@@ -38,6 +39,15 @@ def test_missing_program_names_its_package(outcome):
     raised = ended_by(installed.program, "no-such-program", "its-package")
     assert raised.type is outcome
     assert raised.match("no-such-program is missing.*install its-package")
+
+
+def test_traefik_is_the_only_proxy_that_ci_may_skip(outcome, monkeypatch):
+    monkeypatch.setattr("shutil.which", lambda *_, **__: None)
+    for name in ("nginx", "caddy", "haproxy"):
+        assert ended_by(proxies.installed, name).type is outcome
+    raised = ended_by(proxies.installed, "traefik")
+    assert raised.type is pytest.skip.Exception
+    assert "apt-get" not in str(raised.value)
 
 
 def test_export_is_not_taken_for_a_clone(outcome, tmp_path, monkeypatch):

@@ -39,10 +39,14 @@ CLOSING_SECONDS = 15.0  # The time that the last part needs to stop.
 HANGS_SECONDS = 3 * 3600.0
 SEEDS = 100_000  # More seeds than one run can simulate, so the time limit ends the simulation.
 MAX_FINDINGS = 50  # The number of findings reported per part. The part's log contains all of them.
+# One worker per core: with more, tests of elections and deadlines fail for lack of processor time.
 ON_ALL_CORES = ("-n", "auto", "--dist", "worksteal")
-# Tests on real processes often wait, so they get one more worker. A file stays with one worker, whose fixtures its tests share.
-BY_TEST = ("-n", str((os.cpu_count() or 1) + 1))
-BY_FILE = (*BY_TEST, "--dist", "loadfile")
+BY_FILE = (
+    "-n",
+    "auto",
+    "--dist",
+    "loadfile",
+)  # A file stays with one worker, whose fixtures its tests share.
 SABOTAGE = "tests/chaos/test_sabotage.py"
 MAY_FAIL = "tests/chaos/test_may_fail.py"  # One worker would need half an hour for this file.
 # Ordered so that the longest tests start first.
@@ -83,6 +87,7 @@ class Part:
     summary: str = ""  # The last line that each of the part's commands printed.
     findings: list[str] = field(default_factory=list)
     not_judged: list[str] = field(default_factory=list)  # The reasons of the skipped tests.
+    got_only_minimum: bool = False  # The search's share of the remaining time was at most `LEAST_MINUTES`.
 
 
 @dataclass(frozen=True)
@@ -206,7 +211,7 @@ def _planted(part: Part, given: Time) -> None:
 
 def _variants(part: Part, given: Time) -> None:
     _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", *COMPUTING)
-    _pytest(part, given, *BY_TEST, "-m", "nightly", MAY_FAIL)
+    _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", MAY_FAIL)
     elsewhere = [*COMPUTING, "tests/controls", "tests/docs", SABOTAGE, MAY_FAIL]
     _pytest(part, given, *BY_FILE, "-m", "nightly", *(f"--ignore={path}" for path in elsewhere))
 
@@ -355,6 +360,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         weight = sum(PARTS[following][0] for following in given.parts[number:])
         left = (ends_at - time.monotonic()) * share / weight if share else 0.0
         seconds = max(LEAST_MINUTES * 60, left) if share else HANGS_SECONDS
+        part.got_only_minimum = seconds == LEAST_MINUTES * 60
         length = f"{seconds / 60:.1f} minutes" if share else "to its end"
         print(f"\n=== {name}, seed {part.seed}, {length} {'=' * 50}", flush=True)
         started = time.monotonic()
@@ -389,6 +395,10 @@ def _verdict(parts: list[Part], seed: int, commit: str, folder: Path, interrupte
             print(f"    {finding}")
         for reason, count in Counter(part.not_judged).items():
             print(f"    NOT JUDGED, {count} skipped: {reason}")
+        if part.got_only_minimum:
+            print(
+                f"    SHORT: this search got only its minimum of {LEAST_MINUTES * 60:g} seconds; give more --hours"
+            )
     findings = sum(len(part.findings) for part in parts)
     print(f"logs: {folder}; what to do with a finding: ./scripts/nightly --help")
     word = "FAILED" if findings else "STOPPED before the end" if interrupted else "OK"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import aiohttp
+import pytest
 
 from scripts.tools.servers.installed import program
 from scripts.tools.servers.proxies import path_of
@@ -14,7 +15,13 @@ SLOW_SECONDS = 4.0  # Longer than the proxies' timeout for ordinary requests.
 
 
 def installed(name: str) -> str:
-    return path_of(name) or program(name)
+    """Return the program's path. Debian 12 has no package of Traefik, so its tests may be skipped even in CI."""
+    path = path_of(name)
+    if path is None and name == "traefik":
+        pytest.skip(
+            "traefik is missing. Put its binary on the PATH: https://github.com/traefik/traefik/releases"
+        )
+    return path or program(name)
 
 
 async def status_of(people: aiohttp.ClientSession, method: str, path: str) -> int:
