@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.release import fixtures
 from scripts.tools.release.drill import Plan, run, summary
-from scripts.tools.release.wheel import build
 
 
 @pytest.mark.usefixtures("real_hashing")
 async def test_rolling_upgrade_is_invisible_to_clients(tmp_path: Path) -> None:
     """The drill upgrades, rolls one node back, and upgrades that node again. The leader is killed in between."""
-    known = fixtures.releases()
-    wheel = fixtures.wheel_of(known[-1]) if known else build(tmp_path)
+    release = fixtures.releases()[-1]
+    wheel = fixtures.wheel_of(release)
     try:
         outcome = await run(Plan(operations_per_second=20.0, people=4, back=1), tmp_path, wheel)
     finally:
@@ -24,3 +24,5 @@ async def test_rolling_upgrade_is_invisible_to_clients(tmp_path: Path) -> None:
     print("\n".join(summary(outcome)))
     assert outcome.ok, summary(outcome)
     assert len(outcome.calls) > 100
+    has_same_rules = fixtures.facts_of(release).rules == VERSION
+    assert ("n1 leads with the old program" in [step.title for step in outcome.steps]) == has_same_rules
