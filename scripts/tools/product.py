@@ -9,45 +9,15 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 DEPENDENCIES = "scripts/requirements/run.txt"
-PAGE = ("api/web", "api/web_bundle.py", "api/static_site.py")
 SERVER = ("api", "deskraft", "node", "statemachine", DEPENDENCIES)
 SERVER_AND_CLIENT = (*SERVER, "client")
-SIMULATOR = tuple(f"scripts/tools/{name}" for name in ("simulator", "checkers", "members", "model"))
-SIMULATED = ("node", "statemachine", "api/delivery/events", DEPENDENCIES, *SIMULATOR)
-CONSENSUS = (  # This includes the journal and the snapshots.
-    "node/raft",
-    "node/storage",
-    "node/pipeline.py",
-    "node/snapshot_transfer.py",
-    "statemachine/snapshot/codec.py",
-    "statemachine/snapshot/frames.py",
-)
-_CLUSTER = (*CONSENSUS, "node/transport", "node/runtime", "node/member.py", "node/asyncio_driver.py")
-FAILOVER = (
-    *_CLUSTER,
-    "api/server",
-    "client/_transport.py",
-    "client/_hang_detection.py",
-    "client/_node_selection.py",
-)
-# The test of bytecodes per request guards the cost of the other rules and routes.
-BOOKING_PATH = (
-    *_CLUSTER,
-    "api/core",
-    "api/auth",
-    "api/booking/bookings",
-    "statemachine/booking/bookings",
-    "statemachine/store",
+SIMULATED = (
+    "node",
+    "statemachine",
+    "api/delivery/events",
+    "deskraft/wire",
     DEPENDENCIES,
-)
-OPERATIONS = (
-    "docs/operating/runbook",
-    "docs/operating/runbook.md",
-    "deploy",
-    "deskraft/offline",
-    "node/backup",
-    "api/cluster",
-    "client/cli/commands/cluster",
+    *(f"scripts/tools/{name}" for name in ("simulator", "checkers", "members", "model", "small_limits.py")),
 )
 # These paths do not count as part of the folder above them. `scripts/release` rewrites `released.py`.
 SEPARATE = (

@@ -19,7 +19,8 @@ class Simulator:
     def __init__(self):
         self.lucky = 0
         self.failing = None
-        self.digests = dict.fromkeys([product.CONSENSUS, product.SIMULATED, product.SIMULATOR], "old")
+        self.digests = {product.SIMULATED: "old"}
+        self.release = "0.0.0"
         self.seeds = []
 
     def run_job(self, job):
@@ -41,14 +42,15 @@ def simulator(tmp_path, monkeypatch):
         monkeypatch.setattr(long_campaign, name, value)
     monkeypatch.setattr(long_campaign, "lower_priority", lambda: None)
     monkeypatch.setattr(long_campaign, "run_job", simulator.run_job)
-    monkeypatch.setattr(campaign, "seed_of_release", lambda _: 0)
+    for module in (campaign, long_campaign):
+        monkeypatch.setattr(module, "seed_of_release", {"0.0.0": 0, "0.0.1": 100}.get)
+    monkeypatch.setattr(records, "release_name", lambda: simulator.release)
     monkeypatch.setattr(campaign, "_workers", lambda _: nullcontext(SimpleNamespace(imap_unordered=map)))
     monkeypatch.setattr(campaign.Campaign, "report", lambda *_: None)
     monkeypatch.setattr(measuring, "LOCK", tmp_path / "measuring")
     monkeypatch.setattr(product, "digest", simulator.digests.get)
     monkeypatch.setattr(records, "code_version", lambda: "v1")
-    monkeypatch.setattr(records, "PUBLISHED", tmp_path / "release.json")
-    monkeypatch.setattr(records, "PUBLISHED_LONG", tmp_path / "long.json")
+    monkeypatch.setattr(records, "PUBLISHED", tmp_path / "long.json")
     return simulator
 
 
@@ -56,7 +58,7 @@ def simulator(tmp_path, monkeypatch):
 def test_campaign_needs_its_seeds_and_every_failpoint(simulator, lucky, outcome):
     simulator.lucky = lucky
     assert simulator.run_long() == outcome
-    assert records.PUBLISHED_LONG.exists() == (outcome[0] == 0)
+    assert records.PUBLISHED.exists() == (outcome[0] == 0)
 
 
 def test_finished_campaign_prints_its_totals_again(simulator, capsys):
@@ -67,15 +69,19 @@ def test_finished_campaign_prints_its_totals_again(simulator, capsys):
     assert {line.partition(",")[0] for line in verdicts} == {"OK: 4 seeds"}
 
 
-@pytest.mark.parametrize("changed", [product.CONSENSUS, product.SIMULATOR])
-def test_only_a_change_to_consensus_or_the_simulator_restarts_the_campaign(simulator, changed):
+def test_change_to_the_simulated_code_restarts_the_campaign(simulator):
     simulator.run_long()
     simulator.digests[product.SIMULATED] = "new"
-    assert simulator.run_long() == (0, 0)
-    assert records.load(records.PUBLISHED).product == "old"
-    simulator.digests[changed] = "new"
     assert simulator.run_long() == (0, 4)
     assert records.load(records.PUBLISHED).product == "new"
+
+
+def test_next_release_counts_only_its_own_seeds(simulator):
+    simulator.run_long()
+    simulator.release = "0.0.1"
+    simulator.lucky = 100
+    assert simulator.run_long() == (0, 4)
+    assert records.load(records.PUBLISHED).count == 4
 
 
 def test_failed_seed_beyond_the_minimum_blocks_until_it_passes(simulator):

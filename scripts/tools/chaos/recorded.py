@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -109,9 +109,7 @@ def draw(document: str) -> str:
         "three_nodes": lambda: requirements_table({3: requirement_runs()[3]}),
         "targets": _targets,
         "chaos": lambda: chaos_table(storms()),
-        "simulated": lambda: simulation_summary(
-            map(records.load, (records.PUBLISHED, records.PUBLISHED_LONG))
-        ),
+        "simulated": lambda: simulation_summary(records.load(records.PUBLISHED)),
     }
     return _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]()}\n{found[4]}", document)
 
@@ -205,15 +203,12 @@ def _chaos_column(run: Run) -> dict[str, str]:
     }
 
 
-def simulation_summary(campaigns: Iterable[records.Record]) -> str:
-    """Render the simulation campaigns as a table. A campaign that is also the long one has one row."""
-    head = "| Version | Simulated hours | Seeds | Faults | Failpoints triggered | Operations and reads checked | Violations |"
-    return "\n".join([head, "|---" * 7 + "|", *dict.fromkeys(map(_campaign_row, campaigns))])
-
-
-def _campaign_row(record: records.Record) -> str:
+def simulation_summary(record: records.Record) -> str:
+    """Render the long simulation as a table."""
     struck = len(record.failpoints)
     return (
+        "| Version | Simulated hours | Seeds | Faults | Failpoints triggered | Operations and reads checked | Violations |\n"
+        "|---|---|---|---|---|---|---|\n"
         f"| {record.release} | {record.simulated_hours:.1f} | {record.count:,} "
         f"| {sum(record.faults.values()):,} of {len(record.faults)} kinds "
         f"| {struck} of {struck + len(record.failpoints_never_struck)} "

@@ -111,12 +111,12 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     )  # fmt: skip
     parser.add_argument(
         "--evidence", action="store_true",
-        help="only run the checks that every release needs, and the measurements whose code has changed, on an idle machine; "
+        help="only run the checks that every release needs, on an idle machine; "
         "repeat it to continue after a failed step",
     )  # fmt: skip
     parser.add_argument(
         "--long", action="store_true",
-        help="with --evidence: an hour of faults, and the long simulation even if consensus is unchanged",
+        help="with --evidence: an hour of faults, and also the operator's drill, the failover tables and the benchmarks",
     )  # fmt: skip
     parser.add_argument(
         "--unaffected", type=lambda text: text.split(","), default=[], metavar="STEPS",

@@ -331,7 +331,7 @@ def main(argv: list[str] | None = None) -> int:
 def _run_long(arguments: argparse.Namespace) -> int:
     arguments.record = long_campaign.FOLDER / "record.json"
     arguments.first = seed_of_release(records.release_name())
-    stored = [records.load(arguments.record), records.load(records.PUBLISHED_LONG)]
+    stored = [records.load(arguments.record), records.load(records.PUBLISHED)]
     record = long_campaign.resumed(stored, arguments.first)
     # A resumed campaign must also run its failed seeds beyond the minimum.
     least = max(
@@ -342,9 +342,7 @@ def _run_long(arguments: argparse.Namespace) -> int:
         if status := _run(arguments, record, long_campaign.run_between_measurements):
             return status
         if not record.failpoints_never_struck:
-            records.save(records.PUBLISHED_LONG, record)
-            if record.product:  # All seeds ran on the same code, so they include the release's own campaign.
-                records.save(records.PUBLISHED, record)
+            records.save(records.PUBLISHED, record)
             _log_progress("The result is in docs/results; ./scripts/chaos --draw puts it into the manual")
             _log_progress(f"OK: {_totals(record)}")
             return 0

@@ -1,4 +1,4 @@
-"""The rules of `./scripts/simulate --long`, the campaign that a change to consensus, the journal or snapshots needs."""
+"""The rules of `./scripts/simulate --long`, the campaign that every release needs."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from pathlib import Path
 
 from scripts.tools import product
 from scripts.tools.measuring import wait_for_measurements
+from scripts.tools.seeds import seed_of_release
 from scripts.tools.simulator.record import Record
 from scripts.tools.simulator.runs import Job, Result, run_job
 
@@ -40,13 +41,11 @@ def run_between_measurements(job: Job) -> Result:
 
 
 def resumed(stored: list[Record], first_seed: int) -> Record:
-    """Return the stored record that has come furthest. A change to consensus or to the simulator starts a new record."""
-    campaign_id = f"{product.digest(product.CONSENSUS)}-{product.digest(product.SIMULATOR)}-{first_seed}"
+    """Return this release's record that has come furthest. A change to the simulated code starts a new record."""
     simulated = product.digest(product.SIMULATED)
-    matches = [record for record in stored if record.long_campaign_id == campaign_id]
-    if not matches:
-        return Record(product=simulated, long_campaign_id=campaign_id)
-    record = max(matches, key=lambda record: record.count)
-    if record.product != simulated:
-        record.product = ""
-    return record
+    matches = [
+        record
+        for record in stored
+        if record.product == simulated and seed_of_release(record.release) == first_seed
+    ]
+    return max(matches, key=lambda record: record.count, default=Record(product=simulated))

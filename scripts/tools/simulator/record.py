@@ -1,7 +1,7 @@
 """The JSON file that accumulates the results of a simulation campaign for one version of the product's code.
 
 Seeds are stored as ranges to keep the file small. A seed that has passed is not rerun, so a campaign can be interrupted at any
-time and resumed with the same command. A failed seed is rerun, because a long campaign outlasts the fix of a rule.
+time and resumed with the same command. A failed seed is rerun.
 
 A change to the simulated code, or to the simulator and its checks, starts a new campaign in the same file.
 """
@@ -20,8 +20,7 @@ from scripts.tools.simulator.nemesis.failpoints import member_points, never_stru
 from scripts.tools.simulator.runs import Job, Result
 
 ROOT = Path(__file__).resolve().parents[3]
-PUBLISHED = ROOT / "docs" / "results" / "simulation-campaign.json"
-PUBLISHED_LONG = PUBLISHED.with_name("simulation-long.json")
+PUBLISHED = ROOT / "docs" / "results" / "simulation-long.json"
 FORMAT = 2
 
 
@@ -47,10 +46,7 @@ class Record(msgspec.Struct):
     """The contents of a campaign's record file."""
 
     format: int = FORMAT
-    product: str = (
-        ""  # The `product.digest` of the simulated code, or "" if it changed during a long campaign.
-    )
-    long_campaign_id: str = ""  # See `long_campaign.resumed`.
+    product: str = ""  # The `product.digest` of the simulated code.
     release: str = ""  # The version in pyproject.toml when the file was saved, such as "0.5.0.dev0".
     seeds: list[Seeds] = []
     simulated_hours: float = 0.0

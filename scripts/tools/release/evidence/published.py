@@ -1,4 +1,4 @@
-"""`docs/results/measured.json`: for each step of the evidence, which release and code its published result stands for."""
+"""`docs/results/measured.json`: the steps that the newest release has passed, and the code that each ran on."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ class Measured(msgspec.Struct, omit_defaults=True):
     unaffected_code: str = ""  # The digest of later inputs, which `--unaffected` declared equivalent.
 
 
-def load() -> dict[str, Measured]:
-    """Return the origins by the name of the step."""
-    return msgspec.json.decode(FILE.read_bytes(), type=dict[str, Measured])
+def load(release: str) -> dict[str, Measured]:
+    """Return the origins of this release's results, by the name of the step."""
+    results = msgspec.json.decode(FILE.read_bytes(), type=dict[str, Measured])
+    return {name: result for name, result in results.items() if result.release == release}
 
 
 def save(results: dict[str, Measured]) -> None:

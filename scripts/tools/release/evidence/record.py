@@ -36,11 +36,11 @@ class Evidence(msgspec.Struct):
 
     def open_steps(self) -> list[Step]:
         """Return the steps that have no result for this release, or whose inputs have changed since their result."""
-        results = published.load()
+        results = published.load(self.version)
         return [
             step
             for step in steps_of(self.version, is_long=self.is_long)
-            if not self._has_result(step, results)
+            if not _has_result(step, results)
             or product.digest(step.inputs)
             not in (results[step.name].code, results[step.name].unaffected_code)
         ]
@@ -49,7 +49,7 @@ class Evidence(msgspec.Struct):
         """Store an attempt and publish its origin. A failure withdraws the step's earlier result."""
         self.attempts.append(attempt)
         FILE.write_bytes(msgspec.json.format(msgspec.json.encode(self), indent=1) + b"\n")
-        results = published.load()
+        results = published.load(self.version)
         if attempt.result == "failed":
             results.pop(attempt.step, None)
         else:
@@ -59,20 +59,19 @@ class Evidence(msgspec.Struct):
     def declare_unaffected(self, names: Collection[str]) -> None:
         """Let these steps' results stand for today's code. Raise ValueError for a step that is unknown or has no result."""
         steps = {step.name: step for step in steps_of(self.version, is_long=self.is_long)}
-        results = published.load()
+        results = published.load(self.version)
         for name in names:
             if name not in steps:
                 raise ValueError(f"--unaffected takes {', '.join(steps)}, and not {name}")
-            if not self._has_result(steps[name], results):
+            if not _has_result(steps[name], results):
                 raise ValueError(f"{name} has no result that could stand for {self.version}, so it must run")
             results[name].unaffected_code = product.digest(steps[name].inputs)
-        published.save(results)
+        if names:
+            published.save(results)
 
-    def _has_result(self, step: Step, results: dict[str, Measured]) -> bool:
-        result = results.get(step.name)
-        if result is None or result.command != step.command:
-            return False
-        return result.release == self.version or not step.is_for_every_release
+
+def _has_result(step: Step, results: dict[str, Measured]) -> bool:
+    return step.name in results and results[step.name].command == step.command
 
 
 def load(version: str) -> Evidence:
