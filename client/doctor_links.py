@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from deskraft.wire.refusals import CURRENT_SECONDS, NO_CONNECTION
 from deskraft.wire.survey import Survey
 
+MTU_HINT = "A wrong MTU between the nodes lets heartbeats through, but no large entry"
+
 _REPLACE = "deskraft cluster replace {id}"
 _CERTIFICATE = "Give {id} a valid certificate for its host, from the other nodes' CA (docs/operating/install.md#who-is-refused)"
 _RELEASE = "Install the other nodes' release on {id}, and start it"
@@ -67,5 +69,5 @@ def _unheard(survey: Survey, receiver_id: str, sender_id: str) -> Iterator[tuple
             return
     # A node that fetches or installs the state is silent for a while, and says so itself.
     if not survey.not_ready.keys() & {receiver_id, sender_id}:
-        fix = "Look for lost packets or a stalled tunnel between the two machines, and read the logs of both"
+        fix = "Look for lost packets, a wrong MTU or a stalled tunnel between the two machines, and read the logs of both"
         yield receiver_id, f"receives nothing from {sender_id}, which answers this client", fix

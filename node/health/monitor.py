@@ -42,6 +42,7 @@ class HealthMonitor:
         self._failing = Lasting(LASTING_CHECKS)
         self._broken = Lasting(LASTING_CHECKS)
         self._slow = Lasting(LASTING_CHECKS)
+        self._last_leader_id: str | None = None
         self._known_zones: set[str] = set()
         self._has_time_zones = True
         pipeline.core.set_reporter(self._own_report)
@@ -52,9 +53,7 @@ class HealthMonitor:
         self.syncs.record(sync_count, sync_seconds)
         if core.state.bootstrapped:
             self._pipeline.probe_idle_disk(FOLLOWER_PROBE_SECONDS)
-        # Without a leader, requests fail on a faultless node too.
-        is_led = core.guard.leading or core.elections.hears_leader(now, LINK_SILENCE_SECONDS)
-        self._failing.record([core.node_id] if is_led and not self._serves() else [])
+        self._check_serving(now)
         self._check_time_zones()
         reports = self._reports()
         self._broken.record(silent_links(reports))
@@ -91,6 +90,24 @@ class HealthMonitor:
         programs = filter(None, (upgrades.program_of(core, voter_id) for voter_id in voter_ids))
         has_old_voter = any(program.versions[-1] < LATE_PRE_VOTES_VERSION for program in programs)
         return slow_links(reports, has_old_voter=has_old_voter)
+
+    def _check_serving(self, now: float) -> None:
+        """Count a failing check. Without a leader, requests fail on a faultless node too, so the count stays as it is."""
+        core = self._pipeline.core
+        self._last_leader_id = core.leader_id or self._last_leader_id
+        is_led = core.guard.leading or core.elections.hears_leader(now, LINK_SILENCE_SECONDS)
+        if self._serves():
+            self._failing.record([])
+        elif is_led or self._leader_reaches_only_peers():
+            self._failing.record([core.node_id])
+
+    def _leader_reaches_only_peers(self) -> bool:
+        """Return whether the last leader is silent here but not on a peer, as when its connection stalls on a large entry."""
+        core = self._pipeline.core
+        leader_id = self._last_leader_id
+        if leader_id is None or leader_id == core.node_id or core.reachable(leader_id):
+            return False
+        return any(leader_id in report.hears for report in self._reports().values())
 
     def _serves(self) -> bool:
         return self._reads_work() and (self.syncs.usual_seconds or 0.0) < USABLE_SYNC_SECONDS

@@ -244,6 +244,17 @@ def test_doctor_advises_about_ports_only_if_no_connection_is_made():
     assert "refused" not in text
 
 
+def test_doctor_names_the_mtu_in_every_phase_of_a_stalling_connection():
+    assert "MTU" in advice(views(3, cut_off="n3"))
+    assert "MTU" in advice(views(3, cut_off="n3"), n3="this node is catching up from n1")
+    redialled = {
+        view.server: Node(view.server, view.answer, verdict=own_verdict(view.server, not_serving=["n3"]))
+        for view in views(3)
+    }
+    fault = findings(Examined(redialled))[0]
+    assert (fault.level, fault.member, "MTU" in fault.fix) == ("fault", "n3", True)
+
+
 def test_own_reason_of_a_silent_node_replaces_advice_about_its_links():
     text = advice(views(3, cut_off="n3"), n3="this node is installing a snapshot")
     assert text.startswith("n3: is not ready: this node is installing a snapshot")

@@ -12,6 +12,7 @@ from deskraft.node.health import monitor
 from deskraft.node.raft import disk_reserves, leader_losses
 from deskraft.node.raft.membership import Change
 from deskraft.node.raft.program import Program
+from deskraft.node.transport.link_watch import SILENCE_SECONDS
 from deskraft.wire.survey import Survey
 from deskraft.wire.verdict import SLOW_SYNC_SECONDS
 from scripts.tools.simulator.monitored import MonitoredWorld
@@ -169,6 +170,69 @@ def test_short_cut_between_followers_changes_nothing_and_repair_shows_at_once():
     assert world.verdict().may_fail == 0
     world.wait(1.1)
     assert world.verdict().state == "healthy"
+
+
+def stall_on_bookings(world, node, patch):
+    """Stall each connection to the node at its first booking, as a wrong MTU does at a large entry, until it is redialled."""
+    network = world.network
+    send = network.send
+    stalled = set()
+
+    def redial(sender_id, connection):
+        if network.links[sender_id, node.node_id].outgoing is connection:
+            network.break_link(sender_id, node.node_id)
+            network.break_link(node.node_id, sender_id)
+
+    def send_or_stall(sender_id, receiver_id, payload):
+        connection = network.links[sender_id, receiver_id].outgoing
+        if connection in stalled:
+            return
+        if receiver_id == node.node_id and b"s-u1" in payload:  # The session of `world.book`.
+            stalled.add(connection)
+            world.at(SILENCE_SECONDS, partial(redial, sender_id, connection))
+        else:
+            send(sender_id, receiver_id, payload)
+
+    patch.setattr(world, "send", send_or_stall)
+
+
+@pytest.mark.parametrize("members", [3, 5])
+def test_follower_that_gets_heartbeats_but_no_entries_counts_as_failed_until_it_serves(members, monkeypatch):
+    world = MonitoredWorld.founded(members)
+    stuck = world.followers[0]
+    with monkeypatch.context() as patch:
+        stall_on_bookings(world, stuck, patch)
+        assert world.book(world.leader)
+        world.wait(7)
+        for _ in range(100):
+            assert stuck.health.condition().not_serving == [stuck.node_id]
+            for verdict in (world.verdict(), world.leader.verdict()):
+                assert (verdict.state, verdict.may_fail) == ("degraded", members // 2 - 1), verdict.summary
+            world.wait(0.2)
+    world.wait(SILENCE_SECONDS + 2)
+    assert world.verdict().state == "healthy"
+
+
+def test_stuck_follower_stays_failed_while_the_leader_is_silent(monkeypatch):
+    world = MonitoredWorld.founded(3)
+    stuck, other = world.followers
+    stall_on_bookings(world, stuck, monkeypatch)
+    assert world.book(world.leader)
+    world.wait(7)
+    other.crash()
+    world.wait(10)
+    assert stuck.health.condition().not_serving == [stuck.node_id]
+
+
+@pytest.mark.parametrize("fault", ["killed", "frozen"])
+@pytest.mark.parametrize(("members", "lost"), [(3, 1), (3, 2), (5, 3)])
+def test_survivors_of_a_lost_leader_or_majority_are_not_blamed(fault, members, lost):
+    world = MonitoredWorld.founded(members)
+    for node in [world.leader, *world.followers][:lost]:
+        FAULTS[fault][0](world, node)
+    for _ in range(40):
+        world.wait(0.25)
+        assert not any(node.health.condition().not_serving for node in world.running)
 
 
 def test_slow_link_is_found_between_different_clocks_and_repair_shows_at_once():
