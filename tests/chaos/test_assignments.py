@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from scripts.tools.chaos.assignments import Race, Races, complaints
+from scripts.tools.chaos.assignments import Race, Races, find_violations
 
 
 @pytest.mark.parametrize(
@@ -27,7 +27,7 @@ def test_race_to_reclaim_and_book_fixed_desk_is_checked_against_final_state(
     reclaim, book, is_held, is_booked, found
 ) -> None:
     race = Race(date(2026, 12, 1), "ok", reclaim, book)
-    assert len(complaints(race, is_held=is_held, is_booked=is_booked)) == found
+    assert len(find_violations(race, is_held=is_held, is_booked=is_booked)) == found
 
 
 async def test_race_that_is_cancelled_as_it_starts_leaves_no_request_unawaited():

@@ -61,9 +61,9 @@ def test_checker_accepts_correct_event_feed_and_webhook_deliveries(tmp_path: Pat
     ("change", "words"),
     [
         ("by_library[1:2] = []", "did not receive"),
-        ("by_wandering[1:2] = []", "did not receive"),
-        ("by_wandering.append(made.by_wandering[0])", "after (10, 1)"),
-        ("by_wandering.reverse()", "after (8, 0)"),
+        ("by_switching[1:2] = []", "did not receive"),
+        ("by_switching.append(made.by_switching[0])", "after (10, 1)"),
+        ("by_switching.reverse()", "after (8, 0)"),
         ("kept['n2'].append(Event('11.0', 'deskraft.booking.confirmed', 'bookings/b3'))", "which the feed of n2 has"),
         ("resets.append('told to begin anew')", "begin anew"),
     ],
@@ -74,7 +74,7 @@ def test_missing_duplicated_or_reordered_feed_events_are_reported(
     """The checker reports missing, duplicated and reordered events, and a reader that was sent a reset."""
     made = _consumers(tmp_path, HISTORY)
     exec(f"made.{change}", {"made": made, "Event": Event})
-    assert any(words in complaint for complaint in made.check(_operations()))
+    assert any(words in violation for violation in made.check(_operations()))
 
 
 @pytest.mark.parametrize(
@@ -87,7 +87,7 @@ def test_missing_duplicated_or_reordered_feed_events_are_reported(
 )
 def test_faulty_webhook_deliveries_are_reported(delivered: list[Event], words: str, tmp_path: Path) -> None:
     """The checker reports missing deliveries, reordered deliveries, and deliveries of events that never committed."""
-    assert any(words in complaint for complaint in _consumers(tmp_path, delivered).check(_operations()))
+    assert any(words in violation for violation in _consumers(tmp_path, delivered).check(_operations()))
 
 
 def test_mismatch_between_responses_and_events_is_reported(tmp_path: Path) -> None:
@@ -103,9 +103,9 @@ def test_mismatch_between_responses_and_events_is_reported(tmp_path: Path) -> No
 def test_gaps_and_repeats_in_concurrent_streams_are_reported() -> None:
     """An event stream may start later or end earlier than another, but must have no gaps or repeats."""
     whole = [(7, 0), (8, 0), (8, 1), (10, 0)]
-    assert event_consumers.complaints("n1", [whole, whole[:2], whole[1:], []]) == []
-    assert event_consumers.complaints("n1", [whole, [(7, 0), (10, 0)]])
-    assert event_consumers.complaints("n1", [whole, [(7, 0), (7, 0)]])
+    assert event_consumers.find_violations("n1", [whole, whole[:2], whole[1:], []]) == []
+    assert event_consumers.find_violations("n1", [whole, [(7, 0), (10, 0)]])
+    assert event_consumers.find_violations("n1", [whole, [(7, 0), (7, 0)]])
 
 
 def test_receiver_file_is_parsed_once_and_truncated_lines_are_skipped(tmp_path):
@@ -136,7 +136,7 @@ async def test_catch_up_accepts_webhook_backlog_only_at_reasonable_rate(
     made, now = _consumers(tmp_path, []), 0
     made.cluster = []
     events = [Event(f"{index}.0", BOOKED.type, f"bookings/b{index}") for index in range(1, 1201)]
-    made.by_library = made.by_wandering = events
+    made.by_library = made.by_switching = events
 
     async def sleep(_):
         nonlocal now

@@ -22,8 +22,8 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.snapshot_files import CorruptSnapshotError, SnapshotHead, SnapshotWriter, load
 from deskraft.node.storage.wal import SegmentedLog, scan_journal
 from deskraft.statemachine.state import State
-from scripts.tools.chaos import faults, report, storm
-from scripts.tools.chaos.faults import damage, stage
+from scripts.tools.chaos import faults, report, runner
+from scripts.tools.chaos.faults import damage, testbed
 from scripts.tools.chaos.faults.disks import NEARLY_BYTES, fill, fill_but
 from tests.integration.support.clusters import wait_until
 
@@ -44,8 +44,8 @@ def journal(folder: Path, rng: random.Random) -> list[bytes]:
 
 
 def test_command_in_report_repeats_network_and_settle_time() -> None:
-    plan = storm.Plan(seconds=600.0, seed=7, network="namespaces", settle_seconds=120.0)
-    given = storm._arguments(report.command(plan).split())
+    plan = runner.Plan(seconds=600.0, seed=7, network="namespaces", settle_seconds=120.0)
+    given = runner._arguments(report.command(plan).split())
     assert (given.minutes, given.seed, given.network, given.settle_minutes) == (10, 7, "namespaces", 2)
 
 
@@ -102,17 +102,19 @@ for _ in sys.stdin:
 
 def test_clock_fault_shifts_wall_clock_but_not_monotonic_clock(tmp_path: Path) -> None:
     """The wall clock of a running process can be moved both forward and backward."""
-    if why := stage.missing_clocks():
+    if why := testbed.missing_clocks():
         pytest.skip(why)
-    with stage.staged(tmp_path, ["n1"], clocks=True, disks=False, files=False) as staged:
-        environment = {**os.environ, **staged.environment_of("n1")}
+    with testbed.prepared_testbed(
+        tmp_path, ["n1"], clocks=True, disks=False, files=False
+    ) as prepared_testbed:
+        environment = {**os.environ, **prepared_testbed.environment_of("n1")}
         with subprocess.Popen(
             [sys.executable, "-c", LOOK_AT_THE_CLOCK], env=environment, text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE,
         ) as process:  # fmt: skip
             assert process.stdin is not None and process.stdout is not None
             for ahead in (0.0, 3600.0, -86_400.0, 5.5, 0.0):
-                staged.set_clock("n1", ahead)
+                prepared_testbed.set_clock("n1", ahead)
                 before = time.time(), time.monotonic()
                 process.stdin.write("?\n")
                 process.stdin.flush()
@@ -136,7 +138,7 @@ for _ in sys.stdin:
 
 async def test_injected_write_error_is_temporary(tmp_path: Path) -> None:
     """A write error is injected with strace, and the process works normally after strace detaches."""
-    if why := stage.missing_tracing():
+    if why := testbed.missing_tracing():
         pytest.skip(why)
     process = await asyncio.create_subprocess_exec(
         sys.executable, "-c", WRITE_WHEN_ASKED, str(tmp_path / "file"),
@@ -150,7 +152,7 @@ async def test_injected_write_error_is_temporary(tmp_path: Path) -> None:
         return (await process.stdout.readline()).decode().strip()
 
     assert await written() == "1"
-    async with stage.traced(process.pid, "pwritev,pwritev2", "error=EIO:when=2"):
+    async with testbed.traced(process.pid, "pwritev,pwritev2", "error=EIO:when=2"):
         assert [await written() for _ in range(3)] == ["1", "Input/output error", "1"]
     assert await written() == "1"
     process.stdin.close()
@@ -167,7 +169,7 @@ threading.Thread(target=sync).start()
 
 
 async def test_slow_disk_ends_after_its_process_was_killed_during_a_call():
-    if why := stage.missing_tracing():
+    if why := testbed.missing_tracing():
         pytest.skip(why)
     process = await asyncio.create_subprocess_exec(
         sys.executable, "-c", SYNC_IN_A_THREAD, stdin=subprocess.PIPE, stdout=subprocess.PIPE
@@ -181,7 +183,7 @@ async def test_slow_disk_ends_after_its_process_was_killed_during_a_call():
     async def is_zombie():
         return "zombie" in await asyncio.to_thread(Path(f"/proc/{process.pid}/status").read_text)
 
-    async with asyncio.timeout(30), stage.traced(process.pid, "fsync", "delay_enter=60000000"):
+    async with asyncio.timeout(30), testbed.traced(process.pid, "fsync", "delay_enter=60000000"):
         process.stdin.write(b"\n")
         await wait_until(is_syncing, "the thread is in its delayed call")
         process.kill()
@@ -191,24 +193,26 @@ async def test_slow_disk_ends_after_its_process_was_killed_during_a_call():
 
 def test_full_disk_rejects_writes_until_filler_file_is_deleted(tmp_path: Path) -> None:
     """Writes fail with a real ENOSPC from the kernel, and succeed again after the filler file is deleted."""
-    if why := stage.missing_disks():
+    if why := testbed.missing_disks():
         pytest.skip(why)
-    with stage.staged(tmp_path, ["n1"], clocks=False, disks=True, files=False) as staged:
-        folder = staged.disks["n1"]
+    with testbed.prepared_testbed(
+        tmp_path, ["n1"], clocks=False, disks=True, files=False
+    ) as prepared_testbed:
+        folder = prepared_testbed.disks["n1"]
         filler = fill(folder, 0)
         with pytest.raises(OSError, match="No space left"):
             (folder / "more").write_bytes(bytes(1 << 16))
         filler.unlink()
         (folder / "more").write_bytes(bytes(1 << 16))
-    assert not staged.disks["n1"].joinpath("more").exists(), "it is mounted still"
+    assert not prepared_testbed.disks["n1"].joinpath("more").exists(), "it is mounted still"
 
 
 def test_unsupported_fault_is_reported_and_refused_if_it_was_asked_for(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    nothing = faults.Kind(faults.FAULTS["kill"].strike, "", missing=lambda: "there is no such thing")
+    nothing = faults.FaultKind(faults.FAULTS["kill"].inject, "", missing=lambda: "there is no such thing")
     monkeypatch.setitem(faults.FAULTS, "skew", nothing)
-    assert storm.main(["--faults", "kill,skew"]) == 2
+    assert runner.main(["--faults", "kill,skew"]) == 2
     output = capsys.readouterr()
     assert output.out == "The fault skew is left out: there is no such thing\n"
     assert output.err == "scripts/chaos: this machine cannot inject skew\n"
@@ -232,10 +236,12 @@ def test_faults_are_selected_by_name_or_group() -> None:
 
 def test_disk_can_be_filled_to_leave_given_free_space(tmp_path: Path) -> None:
     """The free space matches the requested amount to within 1 MiB, which allows for file system overhead."""
-    if why := stage.missing_disks():
+    if why := testbed.missing_disks():
         pytest.skip(why)
-    with stage.staged(tmp_path, ["n1"], clocks=False, disks=True, files=False) as staged:
-        folder = staged.disks["n1"]
+    with testbed.prepared_testbed(
+        tmp_path, ["n1"], clocks=False, disks=True, files=False
+    ) as prepared_testbed:
+        folder = prepared_testbed.disks["n1"]
         filler = fill_but(folder, NEARLY_BYTES)
         room = os.statvfs(folder)
         assert abs(room.f_bavail * room.f_frsize - NEARLY_BYTES) < 1 << 20

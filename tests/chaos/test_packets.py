@@ -19,13 +19,13 @@ import pytest
 from scripts.tools.chaos.namespace_network import (
     HERE,
     RESET_MS,
+    NetworkNamespace,
     PacketWire,
-    Space,
     live_apart,
     missing,
     spaces_for,
 )
-from scripts.tools.chaos.proxy_network import API, Weather
+from scripts.tools.chaos.proxy_network import API, Impairment
 from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.seeds import seed_of_run
 
@@ -71,7 +71,7 @@ class Talk:
 
 
 @contextmanager
-def echo(space: Space) -> Iterator[None]:
+def echo(space: NetworkNamespace) -> Iterator[None]:
     """Run the echo server inside the given network namespace."""
     command = [*space.enter, sys.executable, "-c", ECHO, space.address]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as server:
@@ -100,13 +100,13 @@ def try_wires() -> None:
         wire.let_go()
         assert talk.heard(), "what was dropped is sent again"
 
-        wire.weather = Weather(loss=0.999)
+        wire.impairment = Impairment(loss=0.999)
         assert not talk.heard(SHORT_SECONDS)
-        wire.weather = Weather(loss=0.2)
+        wire.impairment = Impairment(loss=0.2)
         assert talk.heard()
-        wire.weather = Weather(bytes_per_second=300e3)
+        wire.impairment = Impairment(bytes_per_second=300e3)
         assert talk.heard()
-        wire.weather = Weather()
+        wire.impairment = Impairment()
 
         wire.break_connections()
         with pytest.raises(ConnectionError):
@@ -150,7 +150,7 @@ def test_chaos_run_passes_with_packet_level_faults(tmp_path: Path) -> None:
         str(tmp_path),
     ]
     output = in_a_process_of_its_own(
-        "-m", "scripts.tools.chaos.storm", "--network", "namespaces", "--seed", str(seed_of_run()), *options
+        "-m", "scripts.tools.chaos.runner", "--network", "namespaces", "--seed", str(seed_of_run()), *options
     )
     assert output.splitlines()[-1].startswith("OK: ")
 

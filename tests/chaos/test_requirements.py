@@ -14,13 +14,13 @@ from pathlib import Path
 import pytest
 
 from scripts.tools import machine_speed
-from scripts.tools.chaos import recorded, storm
-from scripts.tools.chaos.faults import Struck
-from scripts.tools.chaos.people import Call
+from scripts.tools.chaos import recorded, runner
+from scripts.tools.chaos.faults import InjectedFault
 from scripts.tools.chaos.requirements import command, table
 from scripts.tools.chaos.requirements.run import Outcome, Plan, run
 from scripts.tools.chaos.requirements.table import FAILED, HANG, KILL, NOT_JUDGED, PASSED
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import Call
 from scripts.tools.checkers.history import Book, Operation
 from scripts.tools.cluster import cluster
 
@@ -28,10 +28,10 @@ pytestmark = pytest.mark.timeout(400)
 
 LOOK = Call(began=0.0, seconds=0.01, kind="look", node="", status=200, code="", final=True, write=False)
 CALLS = [LOOK._replace(began=number / 100) for number in range(10_000)]
-STRUCK = [
-    Struck(KILL, ("n1",), began=10, ended=18, led=True),
-    Struck(HANG, ("n2",), began=50, ended=56, led=True),
-    Struck(HANG, ("n3",), began=70, ended=76),
+INJECTED = [
+    InjectedFault(KILL, ("n1",), began=10, ended=18, led=True),
+    InjectedFault(HANG, ("n2",), began=50, ended=56, led=True),
+    InjectedFault(HANG, ("n3",), began=70, ended=76),
 ]
 SMALL = Plan(seconds=6.0, people=6, calls_per_second=30.0, outage_seconds=0.3)
 ROW_OF_DEFECT = {
@@ -87,7 +87,7 @@ def test_p99_is_judged_overall_and_around_each_kill(
 ) -> None:
     verdict = Verdict()
     calls = CALLS + [LOOK._replace(began=due, seconds=seconds)] * count
-    assert table.fast(calls, STRUCK, verdict).result == result
+    assert table.fast(calls, INJECTED, verdict).result == result
     assert verdict.ok == (result == PASSED)
 
 
@@ -96,7 +96,7 @@ def test_p99_is_judged_overall_and_around_each_kill(
 def test_one_long_call_fails_a_hang(due: float, seconds: float, result: str) -> None:
     verdict = Verdict()
     calls = [*CALLS, LOOK._replace(began=due, seconds=seconds)]
-    assert table.hung_node(calls, STRUCK, verdict).result == result
+    assert table.hung_node(calls, INJECTED, verdict).result == result
     assert verdict.ok == (result == PASSED)
 
 
@@ -105,8 +105,8 @@ def test_row_without_measurements_is_not_judged_and_fails_the_run() -> None:
     rows = [
         table.consistent([], [], verdict),
         table.available([], verdict),
-        table.fast(CALLS, STRUCK[1:], verdict),
-        table.hung_node(CALLS, STRUCK[:2], verdict),
+        table.fast(CALLS, INJECTED[1:], verdict),
+        table.hung_node(CALLS, INJECTED[:2], verdict),
     ]
     assert [row.result for row in rows] == [NOT_JUDGED] * 4
     assert len(verdict.errors) == 4
@@ -149,17 +149,17 @@ def test_free_cores_are_measured_in_other_processes() -> None:
 
 def test_small_run_injects_every_fault_stays_consistent_and_writes_its_results(tmp_path: Path) -> None:
     outcome = asyncio.run(run(SMALL, tmp_path))
-    struck = outcome.timeline.struck
+    faults = outcome.timeline.faults
     assert not outcome.verdict.behaviour
-    assert [fault.kind for fault in struck] == [KILL] * 3 + [HANG] * 2
-    assert {fault.members for fault in struck[:3]} == {("n1",), ("n2",), ("n3",)}
+    assert [fault.kind for fault in faults] == [KILL] * 3 + [HANG] * 2
+    assert {fault.members for fault in faults[:3]} == {("n1",), ("n2",), ("n3",)}
     assert {call.kind for call in outcome.timeline.calls} == {"look", "book", "history", "cancel"}
     assert outcome.rows[0].result == PASSED, outcome.verdict.failures
 
     result = command.write_results(tmp_path, SMALL, outcome)
     assert json.loads((tmp_path / "result.json").read_bytes()) == result
     assert outcome.rows[0].measured in (tmp_path / "report.html").read_text(encoding="utf-8")
-    assert storm.main(["--judge", str(tmp_path / "history.jsonl")]) == 0
+    assert runner.main(["--judge", str(tmp_path / "history.jsonl")]) == 0
     recorded.keep_requirements(result, tmp_path)
     assert outcome.rows[0].measured in recorded.requirements_table(recorded.requirement_runs(tmp_path))
 

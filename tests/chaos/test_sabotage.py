@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 import pytest
 
+from scripts.tools.chaos.runner import Plan, line, run
 from scripts.tools.chaos.sabotage import DEFECTS
-from scripts.tools.chaos.storm import Plan, line, run
 from scripts.tools.cluster import cluster
 from scripts.tools.seeds import seed_of_run
 

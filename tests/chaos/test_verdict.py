@@ -7,20 +7,20 @@ import random
 import pytest
 
 from scripts.tools.chaos import checker, injection, service
-from scripts.tools.chaos.faults import FAULTS, Field, Kind, Struck
-from scripts.tools.chaos.faults.stage import FaultSetupError
-from scripts.tools.chaos.people import Call
+from scripts.tools.chaos.faults import FAULTS, FaultKind, InjectedFault, Nemesis
+from scripts.tools.chaos.faults.testbed import FaultSetupError
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import Call
 
 LOOK = Call(began=10.0, seconds=0.01, kind="look", node="n1", status=200, code="", final=True, write=False)
 UNAVAILABLE = LOOK._replace(status=503, code="unavailable", final=False)
 OVERLOADED = LOOK._replace(status=429, code="overloaded")
 
 
-def judged(calls: list[Call], struck: list[Struck]) -> Verdict:
+def judged(calls: list[Call], faults: list[InjectedFault]) -> Verdict:
     verdict = Verdict()
-    healthy = service.on_healthy_nodes(calls, struck, node_count=3)
-    service.check_availability(healthy, service.honest(calls, struck), verdict)
+    healthy = service.on_healthy_nodes(calls, faults, node_count=3)
+    service.check_availability(healthy, service.honest(calls, faults), verdict)
     return verdict
 
 
@@ -34,29 +34,33 @@ def test_less_than_99_9_percent_fails_however_slow_the_run_is(failure: Call, sec
 
 def test_failures_under_short_abuse_are_not_diluted_by_a_long_run() -> None:
     calls = [LOOK._replace(began=1.0)] * 5000 + [OVERLOADED] * 2
-    (violation,) = judged(calls, [Struck("read-flood", ("n1",), 9, 11)]).availability
+    (violation,) = judged(calls, [InjectedFault("read-flood", ("n1",), 9, 11)]).availability
     assert violation.startswith("read-flood: only 0 %")
 
 
 @pytest.mark.parametrize(
-    ("node", "struck", "counts"),
+    ("node", "faults", "counts"),
     [
-        ("n1", [Struck("kill-leader", ("n2",), 9, 11)], True),
-        ("n1", [Struck("hand-over", ("n1",), 9, 11)], True),
-        ("n1", [Struck("read-flood", ("n1",), 9, 11)], True),
-        ("n1", [Struck("kill", ("n1",), 5, 9.9)], True),
-        ("n1", [Struck("rolling", ("n2",), 9, 10.002), Struck("rolling", ("n3",), 10.004, 11)], True),
-        ("", [Struck("pause", ("n1",), 9, 11)], True),
-        ("n1", [Struck("kill", ("n1",), 9, 11)], False),
-        ("n1", [Struck("isolate", ("n1",), 5, 9.9)], False),
-        ("n1", [Struck("kill", ("n2",), 9, 11), Struck("throttle", ("n3",), 9, 11)], False),
-        ("", [Struck("kill-majority", ("n2", "n3"), 9, 11)], False),
+        ("n1", [InjectedFault("kill-leader", ("n2",), 9, 11)], True),
+        ("n1", [InjectedFault("hand-over", ("n1",), 9, 11)], True),
+        ("n1", [InjectedFault("read-flood", ("n1",), 9, 11)], True),
+        ("n1", [InjectedFault("kill", ("n1",), 5, 9.9)], True),
+        (
+            "n1",
+            [InjectedFault("rolling", ("n2",), 9, 10.002), InjectedFault("rolling", ("n3",), 10.004, 11)],
+            True,
+        ),
+        ("", [InjectedFault("pause", ("n1",), 9, 11)], True),
+        ("n1", [InjectedFault("kill", ("n1",), 9, 11)], False),
+        ("n1", [InjectedFault("isolate", ("n1",), 5, 9.9)], False),
+        ("n1", [InjectedFault("kill", ("n2",), 9, 11), InjectedFault("throttle", ("n3",), 9, 11)], False),
+        ("", [InjectedFault("kill-majority", ("n2", "n3"), 9, 11)], False),
     ],
 )
 def test_only_a_fault_of_its_node_or_majority_excuses_a_request(
-    node: str, struck: list[Struck], counts: bool
+    node: str, faults: list[InjectedFault], counts: bool
 ) -> None:
-    assert service.on_healthy_nodes([UNAVAILABLE._replace(node=node)], struck, node_count=3).asked == counts
+    assert service.on_healthy_nodes([UNAVAILABLE._replace(node=node)], faults, node_count=3).asked == counts
 
 
 def test_run_without_requests_or_writes_does_not_pass() -> None:
@@ -67,14 +71,14 @@ def test_run_without_requests_or_writes_does_not_pass() -> None:
 
 
 async def test_fault_whose_set_up_failed_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def strike(_at: Field, _seconds: float) -> None:
+    async def inject(_nemesis: Nemesis, _seconds: float) -> None:
         raise FaultSetupError("no large space")
 
-    monkeypatch.setitem(FAULTS, "read-flood", Kind(strike, ""))
-    at = Field(cluster=None, network=None, rng=random.Random(0))
-    await injection.inject(at, "read-flood", 1.0)
-    assert at.verdict.errors == ["the set-up of read-flood failed: no large space"]
-    assert not at.verdict.ok
+    monkeypatch.setitem(FAULTS, "read-flood", FaultKind(inject, ""))
+    nemesis = Nemesis(cluster=None, network=None, rng=random.Random(0))
+    await injection.inject(nemesis, "read-flood", 1.0)
+    assert nemesis.verdict.errors == ["the set-up of read-flood failed: no large space"]
+    assert not nemesis.verdict.ok
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ from types import SimpleNamespace
 import pytest
 
 from scripts.tools.chaos.faults import wires
-from scripts.tools.chaos.faults.fault_context import Field
-from scripts.tools.chaos.proxy_network import CHUNK_BYTES, Network, Pace, ProxiedWire, Weather
+from scripts.tools.chaos.faults.nemesis import Nemesis
+from scripts.tools.chaos.proxy_network import CHUNK_BYTES, Impairment, Network, Pace, ProxiedWire
 from scripts.tools.ports import free_ports
 
 
@@ -42,7 +42,7 @@ async def test_delays_of_successive_chunks_overlap(skipped_waits) -> None:
 
     near, far = free_ports(2)
     wire = ProxiedWire("n1", "n2", near, f"127.0.0.1:{far}")
-    wire.weather = Weather(delay_seconds=10.0)
+    wire.impairment = Impairment(delay_seconds=10.0)
     async with await asyncio.start_server(receive, "127.0.0.1", far):
         await wire.open()
         _, writer = await asyncio.open_connection("127.0.0.1", near)
@@ -73,14 +73,14 @@ async def test_reconnect_lasts_until_its_node_is_ready() -> None:
     async def becomes_ready(_nodes, _seconds) -> None:
         ready_at.append(time.monotonic())
 
-    at = Field(OneNode(becomes_ready), Network([]), random.Random(0))
-    await wires.break_connections(at, 0.0)
-    assert at.struck[0].ended >= ready_at[0]
+    nemesis = Nemesis(OneNode(becomes_ready), Network([]), random.Random(0))
+    await wires.break_connections(nemesis, 0.0)
+    assert nemesis.faults[0].ended >= ready_at[0]
 
 
 async def test_reconnect_fails_if_its_node_stays_behind_and_no_other_fault_explains_that() -> None:
-    at = Field(OneNode(never_ready), Network([]), random.Random(0))
-    with at.striking("kill-majority", "n2", "n3"):
-        await wires.break_connections(at, 0.0)
-    with at.striking("read-flood", "n2", down=False), pytest.raises(TimeoutError):
-        await wires.break_connections(at, 0.0)
+    nemesis = Nemesis(OneNode(never_ready), Network([]), random.Random(0))
+    with nemesis.injecting("kill-majority", "n2", "n3"):
+        await wires.break_connections(nemesis, 0.0)
+    with nemesis.injecting("read-flood", "n2", down=False), pytest.raises(TimeoutError):
+        await wires.break_connections(nemesis, 0.0)

@@ -13,7 +13,7 @@ import pytest
 from deskraft import AsyncClient
 from deskraft.node.runtime.keepalive import REST_AFTER_SECONDS
 from deskraft.node.storage.disk_watch import SYNC_SECONDS
-from scripts.tools.chaos.faults.stage import FOR_EVER, missing_tracing, traced
+from scripts.tools.chaos.faults.testbed import FOR_EVER, missing_tracing, traced
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess, running_cluster
 from scripts.tools.cluster.raw import Raw

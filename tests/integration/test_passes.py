@@ -9,7 +9,7 @@ from functools import partial
 
 import pytest
 
-from scripts.tools.chaos.passes import PASSES, TEAM, complaints
+from scripts.tools.chaos.passes import PASSES, TEAM, find_violations
 from scripts.tools.cluster.arena import Arena, new_key, place, read, running_arena
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import running_cluster
@@ -58,7 +58,7 @@ async def test_last_prepaid_pass_is_spent_once_and_failover_loses_no_pass(tmp_pa
         for node in arena.nodes:
             (balance,) = (await read(admin, node, PASSES))["items"]
             bookings = [each for person in people for each in await person.all_bookings(node)]
-            assert complaints(balance, bookings, 31, 31) == []
+            assert find_violations(balance, bookings, 31, 31) == []
             assert len(bookings) >= 21
 
 
@@ -97,6 +97,6 @@ async def test_monthly_plans_renew_once_when_the_leader_dies_as_they_fall_due(tm
 def test_consistency_check_detects_wrong_prepaid_pass_balance(change, expected) -> None:
     balance = {"granted": 2, "corrected": 0, "spent": 1, "expired": 0, "balance": 1, "lots": [{"amount": 1}]}
     bookings = [{"user_id": "ann", "starts_at": "2026-12-01T10:00:00Z", "status": "confirmed"}]
-    assert complaints(balance, bookings, 2, 2) == []
-    (found,) = complaints(balance | change, bookings, 2, 2)
+    assert find_violations(balance, bookings, 2, 2) == []
+    (found,) = find_violations(balance | change, bookings, 2, 2)
     assert expected in found

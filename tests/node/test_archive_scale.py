@@ -21,7 +21,7 @@ from deskraft.node.raft.messages import ArchiveChunk, ArchiveWant, Message
 from deskraft.node.sequences import Pause, Sequence
 from deskraft.node.storage.disk import WRITEBACK_BYTES, RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction
-from scripts.tools.chaos.faults.stage import _faketime
+from scripts.tools.chaos.faults.testbed import _faketime
 from tests.node.support.storage import write_archive
 
 ANN, BOB = map(columns.person_key, ("ann", "bob"))

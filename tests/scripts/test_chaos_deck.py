@@ -11,23 +11,23 @@ import pytest
 
 from scripts.tools.chaos import injection
 from scripts.tools.chaos.deck import Deck
-from scripts.tools.chaos.faults import FAULTS, Field
-from scripts.tools.chaos.storm import Plan
+from scripts.tools.chaos.faults import FAULTS, Nemesis
+from scripts.tools.chaos.runner import Plan
 
 
 @pytest.fixture
-def at(monkeypatch):
+def nemesis(monkeypatch):
     """Return a field whose faults only take time. `damaged-archive` finds nothing to damage."""
 
-    async def strike(name, at, seconds):
+    async def inject(name, nemesis, seconds):
         if name != "damaged-archive":
-            with at.striking(name, "n1"):
+            with nemesis.injecting(name, "n1"):
                 await asyncio.sleep(3 * seconds)
 
     for name, kind in FAULTS.items():
-        monkeypatch.setitem(FAULTS, name, replace(kind, strike=partial(strike, name)))
+        monkeypatch.setitem(FAULTS, name, replace(kind, inject=partial(inject, name)))
     events = {name: kind.event for name, kind in FAULTS.items()}
-    return Field(cluster=None, network=None, rng=random.Random(0), leader="n1", events=events)
+    return Nemesis(cluster=None, network=None, rng=random.Random(0), leader="n1", events=events)
 
 
 def test_deck_begins_with_kill_leader_and_deals_every_kind_in_each_round():
@@ -42,15 +42,21 @@ def test_deck_begins_with_kill_leader_and_deals_every_kind_in_each_round():
 
 
 @pytest.mark.parametrize("overlapping", [False, True])
-async def test_shortest_run_kills_the_leader_and_says_so(at, overlapping, capsys):
-    left_out = await injection.inject_until(at, Plan(every_seconds=0.001, overlapping=overlapping), until=0)
+async def test_shortest_run_kills_the_leader_and_says_so(nemesis, overlapping, capsys):
+    left_out = await injection.inject_until(
+        nemesis, Plan(every_seconds=0.001, overlapping=overlapping), until=0
+    )
     assert capsys.readouterr().out.endswith("  kill-leader: n1 (the leader) is killed\n")
     assert left_out == dict.fromkeys(FAULTS.keys() - {"kill-leader"}, injection.NO_TURN)
 
 
-async def test_fault_that_may_not_overlap_waits_and_keeps_its_turn(at, monkeypatch):
+async def test_fault_that_may_not_overlap_waits_and_keeps_its_turn(nemesis, monkeypatch):
     monkeypatch.setattr(injection, "OVERLAP_SHARE", 1.0)
-    left_out = await injection.inject_until(at, Plan(every_seconds=0.001, least_faults=len(FAULTS)), until=0)
+    left_out = await injection.inject_until(
+        nemesis, Plan(every_seconds=0.001, least_faults=len(FAULTS)), until=0
+    )
     assert left_out == {"damaged-archive": injection.NO_EFFECT}
-    overlaps = [(old, new) for old in at.struck for new in at.struck if old.began < new.began < old.ended]
+    overlaps = [
+        (old, new) for old in nemesis.faults for new in nemesis.faults if old.began < new.began < old.ended
+    ]
     assert all(FAULTS[new.kind].beside and not FAULTS[old.kind].exclusive for old, new in overlaps)

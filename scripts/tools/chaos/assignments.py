@@ -12,8 +12,8 @@ from typing import Literal, NamedTuple
 from deskraft import AsyncClient
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.statemachine.versions import SINCE
-from scripts.tools.chaos.people import FIRST_DAY, FIXED_SPACE
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import FIRST_DAY, FIXED_SPACE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 
 SEAT = "F1"
@@ -31,7 +31,7 @@ class Race(NamedTuple):
     book: Result
 
 
-def complaints(race: Race, *, is_held: bool, is_booked: bool) -> list[str]:
+def find_violations(race: Race, *, is_held: bool, is_booked: bool) -> list[str]:
     """Return the contradictions in a date's final state, and between that state and the race's responses."""
     faults = {
         "is held and booked": is_held and is_booked,
@@ -89,7 +89,7 @@ class Races:
         wrong = []
         for race in self.done:
             is_held = not any(each.first <= race.day.isoformat() <= each.last for each in released)
-            wrong += complaints(race, is_held=is_held, is_booked=race.day in booked)
+            wrong += find_violations(race, is_held=is_held, is_booked=race.day in booked)
         return wrong
 
 

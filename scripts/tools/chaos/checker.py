@@ -27,10 +27,10 @@ from pathlib import Path
 import aiohttp
 
 from deskraft.node.backup.verify import examine_directories
-from scripts.tools.chaos.clients import RawPerson
+from scripts.tools.chaos.clients import HttpWorker
 from scripts.tools.chaos.faults.archive import archive_metrics
-from scripts.tools.chaos.people import Keyed, Storm
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import KeyedWrite, Workload
 from scripts.tools.checkers.history import Listed, Operation, ReadUser
 from scripts.tools.checkers.linearizability import check_history
 from scripts.tools.checkers.sessions import check_sessions
@@ -50,16 +50,16 @@ EQUAL_SECONDS = 30.0
 
 
 @dataclass(frozen=True)
-class Footing:
+class ResourceUsage:
     """The resource usage of a node process."""
 
     descriptors: int
     memory_bytes: int
 
 
-def footing(node: NodeProcess) -> Footing:
+def resource_usage(node: NodeProcess) -> ResourceUsage:
     """Return a running member's open descriptors and resident memory, read from /proc."""
-    return Footing(len(os.listdir(f"/proc/{node.pid}/fd")), resident_bytes(node))
+    return ResourceUsage(len(os.listdir(f"/proc/{node.pid}/fd")), resident_bytes(node))
 
 
 def resident_bytes(node: NodeProcess) -> int:
@@ -70,32 +70,32 @@ def resident_bytes(node: NodeProcess) -> int:
         return 0
 
 
-async def keys_again(
+async def check_idempotency(
     cluster: ProcessCluster,
-    storm: Storm,
+    workload: Workload,
     session: aiohttp.ClientSession,
     rng: random.Random,
     verdict: Verdict,
 ) -> None:
     """Replay a sample of writes whose idempotency keys have not expired, and compare the statuses."""
 
-    def is_kept(row: Keyed) -> bool:
-        return time.monotonic() - row.sent_at < storm.settle_seconds - KEY_MARGIN_SECONDS
+    def is_kept(row: KeyedWrite) -> bool:
+        return time.monotonic() - row.sent_at < workload.settle_seconds - KEY_MARGIN_SECONDS
 
     asked = 0
     urls = {node.id: node.url for node in cluster}
-    kept = list(filter(is_kept, storm.diary.keys))
-    by_user: dict[str, list[Keyed]] = {}
+    kept = list(filter(is_kept, workload.history.keys))
+    by_user: dict[str, list[KeyedWrite]] = {}
     for row in rng.sample(kept, min(KEYS_ASKED_AGAIN, len(kept))):
         by_user.setdefault(row.user_id, []).append(row)
     for user_id, rows in by_user.items():
-        person = Auditor(storm, session, urls, user_id)
-        login = storm.diary.passwords[user_id]
-        if not await person.come(login, verdict):
+        worker = Auditor(workload, session, urls, user_id)
+        login = workload.history.passwords[user_id]
+        if not await worker.authenticate(login, verdict):
             continue
         for row in filter(is_kept, rows):
             asked += 1
-            status = await person.again(rng.choice(sorted(urls)), row.path, row.body, row.key)
+            status = await worker.replay(rng.choice(sorted(urls)), row.path, row.body, row.key)
             if status is None:
                 verdict.errors.append(f"the replay of key {row.key} of {login} got no answer")
             elif status != row.status:
@@ -127,26 +127,26 @@ async def check_archive(cluster: ProcessCluster, limits: Mapping[str, int], verd
     verdict.checked |= {"bookings": examined[0].bookings, "archived": rows}
 
 
-async def last_lists(
-    cluster: ProcessCluster, storm: Storm, session: aiohttp.ClientSession, verdict: Verdict
+async def final_reads(
+    cluster: ProcessCluster, workload: Workload, session: aiohttp.ClientSession, verdict: Verdict
 ) -> None:
     """Read every user's bookings from every node into the history, and check that no seat is booked twice."""
-    diary = storm.diary
+    history = workload.history
     held: dict[str, Counter[tuple[str, int]]] = {node.id: Counter() for node in cluster}
     urls = {node.id: node.url for node in cluster}
 
     async def request(user_id: str, login: str) -> None:
-        person = Auditor(storm, session, urls, user_id)
-        if not await person.come(login, verdict):
+        worker = Auditor(workload, session, urls, user_id)
+        if not await worker.authenticate(login, verdict):
             return
         for node in cluster:
-            lines = await person.listed(node.id)
+            lines = await worker.listed(node.id)
             if lines is None:
                 verdict.errors.append(f"{node.id} does not return the final history of {login}")
                 continue
             held[node.id].update((line.seat, line.start) for line in lines if line.status == "confirmed")
 
-    waiting = sorted(diary.passwords.items())
+    waiting = sorted(history.passwords.items())
     for batch in _batches(waiting):
         await asyncio.gather(*(request(user_id, login) for user_id, login in batch))
     for node_id, seats in held.items():
@@ -158,19 +158,19 @@ async def last_lists(
 
 
 def _batches(rows: Sequence[tuple[str, str]]) -> list[Sequence[tuple[str, str]]]:
-    return [rows[at : at + SESSIONS_AT_ONCE] for at in range(0, len(rows), SESSIONS_AT_ONCE)]
+    return [rows[start : start + SESSIONS_AT_ONCE] for start in range(0, len(rows), SESSIONS_AT_ONCE)]
 
 
-class Auditor(RawPerson):
+class Auditor(HttpWorker):
     """A client that logs in as an existing user after the run, to query each node."""
 
     def __init__(
-        self, storm: Storm, session: aiohttp.ClientSession, urls: dict[str, str], user_id: str
+        self, workload: Workload, session: aiohttp.ClientSession, urls: dict[str, str], user_id: str
     ) -> None:
-        super().__init__(storm, f"final {user_id}", session, urls)
+        super().__init__(workload, f"final {user_id}", session, urls)
         self.user_id = user_id
 
-    async def come(self, login: str, verdict: Verdict) -> bool:
+    async def authenticate(self, login: str, verdict: Verdict) -> bool:
         """Log in with retries, and return whether that succeeded. A failure is added to the verdict."""
         for _ in range(20):
             response = await self._request(
@@ -191,7 +191,7 @@ class Auditor(RawPerson):
         """Read all of the user's bookings from one node and record the read in the history. Return None if the read fails."""
         only, self._urls = self._urls, {node: self._urls[node]}
         try:
-            number = self.storm.diary.begin(self.name, ReadUser(self.user_id))
+            number = self.workload.history.begin(self.name, ReadUser(self.user_id))
             seen = await self.list()
             if seen is None:
                 return None
@@ -200,7 +200,7 @@ class Auditor(RawPerson):
         finally:
             self._urls = only
 
-    async def again(self, node: str, path: str, body: dict[str, object], key: str) -> str | None:
+    async def replay(self, node: str, path: str, body: dict[str, object], key: str) -> str | None:
         """Replay a write with its idempotency key and return the response status as text, or None if there was no answer."""
         response = await self._request("again", node, "POST", path, body, key)
         if response is None or response.status == 429 or response.status >= 500:
@@ -233,7 +233,7 @@ def check_processes(cluster: ProcessCluster, verdict: Verdict) -> None:
 
 
 async def check_leaks(
-    cluster: ProcessCluster, before: dict[str, Footing], verdict: Verdict
+    cluster: ProcessCluster, before: dict[str, ResourceUsage], verdict: Verdict
 ) -> dict[str, list[int]]:
     """Check the running nodes for descriptor and memory leaks.
 
@@ -247,7 +247,7 @@ async def check_leaks(
     for node in cluster:
         if not node.alive:
             continue
-        now = footing(node)
+        now = resource_usage(node)
         then = before[node.id]
         after[node.id] = now
         if now.descriptors > then.descriptors + MORE_DESCRIPTORS:
@@ -263,7 +263,7 @@ async def check_leaks(
             verdict.behaviour.append(f"{node.id} exited with status {status} on SIGTERM: {node.tail(5)}")
         node.start()
         await cluster.wait_until_ready([node], READY_AGAIN_SECONDS)
-        anew[node.id] = footing(node).memory_bytes
+        anew[node.id] = resource_usage(node).memory_bytes
     needed = max(anew.values(), default=0)
     verdict.behaviour += [
         f"{id_} holds {after[id_].memory_bytes >> 20} MiB, {needed >> 20} are needed after a restart"

@@ -23,15 +23,15 @@ import aiohttp
 from deskraft.client._async_client import Client
 from deskraft.client.errors import DeskraftError, NoNodeAnswers, Refused
 from deskraft.client.models import Booking
-from scripts.tools.chaos.people import (
+from scripts.tools.chaos.workload import (
     ATTEMPT_SECONDS,
     SPACE,
     Call,
-    Keyed,
-    Made,
-    No,
-    Person,
-    Storm,
+    Committed,
+    KeyedWrite,
+    Rejected,
+    Worker,
+    Workload,
     cell_of,
     seat_name,
 )
@@ -45,7 +45,7 @@ GROWING = ("register", "book")  # The request kinds that may be rejected while t
 # Fraction of raw reads that send Deskraft-Min-Index. Linearizable reads do not need the header, and it would mask stale reads.
 SENDS_FLOOR = 0.25
 # Fraction of a raw client's operations that revisit an earlier account, once one is old enough to be archived.
-LOOKS_BACK = 0.05
+ARCHIVE_READ_SHARE = 0.05
 # How long an earlier account's access token is reused. This is less than the token's lifetime.
 TOKEN_SECONDS = 600.0
 
@@ -74,11 +74,13 @@ class Account:
     moment: float
 
 
-class RawPerson(Person):
+class HttpWorker(Worker):
     """A raw HTTP client that sends one request at a time to a random node."""
 
-    def __init__(self, storm: Storm, name: str, session: aiohttp.ClientSession, urls: dict[str, str]) -> None:
-        super().__init__(storm, name)
+    def __init__(
+        self, workload: Workload, name: str, session: aiohttp.ClientSession, urls: dict[str, str]
+    ) -> None:
+        super().__init__(workload, name)
         self._session = session
         self._urls = urls
         self._token = ""
@@ -88,8 +90,8 @@ class RawPerson(Person):
         now = time.monotonic()
         while self._earlier and now - self._earlier[0].moment > TOKEN_SECONDS:
             self._earlier.popleft()
-        settled = [each for each in self._earlier if now - each.moment > self.storm.settle_seconds]
-        if settled and self.rng.random() < LOOKS_BACK:
+        settled = [each for each in self._earlier if now - each.moment > self.workload.settle_seconds]
+        if settled and self.rng.random() < ARCHIVE_READ_SHARE:
             await self._record_attempt(self.rng.choice(settled))
         else:
             await super()._one()
@@ -101,27 +103,27 @@ class RawPerson(Person):
         await self._list()
         response = await self._write("cancel again", f"/api/v1/bookings/{account.cancelled}/cancel", {})
         if response is not None and (response.status, response.body.get("status")) != (200, "cancelled"):
-            self.storm.diary.strange.append(
+            self.workload.history.violations.append(
                 f"cancelling {account.cancelled} again was answered with {response}"
             )
-        self.storm.diary.looks_back += 1
+        self.workload.history.archive_reads += 1
         self.user_id, self._token = own
 
-    async def introduce(self, login: str) -> None:
+    async def register(self, login: str) -> None:
         self.live.clear()
         self._token = ""
         credentials = {"login": login, "password": PASSWORD}
         registered = await self._write("register", "/api/v1/auth/register", credentials)
         tokens = await self._write("log in", "/api/v1/auth/login", credentials)
         while registered is None or tokens is None or tokens.status != 200:
-            if self.storm.stopping.is_set():
+            if self.workload.stopping.is_set():
                 return
             await asyncio.sleep(0.2)
             registered = registered or await self._write("register", "/api/v1/auth/register", credentials)
             tokens = await self._write("log in", "/api/v1/auth/login", credentials)
         self._token = tokens.body["access_token"]
         self.user_id = await self._who()
-        self.storm.diary.passwords[self.user_id] = login
+        self.workload.history.passwords[self.user_id] = login
 
     async def log_in(self) -> None:
         credentials = {"login": self.login, "password": PASSWORD}
@@ -132,15 +134,15 @@ class RawPerson(Person):
     async def _who(self) -> str:
         while True:
             seen = await self._read("me", "/api/v1/me")
-            if seen is not None or self.storm.stopping.is_set():
+            if seen is not None or self.workload.stopping.is_set():
                 return str(seen.body["id"]) if seen is not None else ""
 
-    async def book(self, seat: str, moment: datetime) -> Made | No | None:
+    async def book(self, seat: str, moment: datetime) -> Committed | Rejected | None:
         body = {"space_id": SPACE, "seat_id": seat, "starts_at": moment.isoformat()}
         response = await self._write("book", "/api/v1/bookings", body)
         if response is not None and response.status == 201:
             self._check_stamp(response.body)
-        return self._made(response)
+        return self._write_result(response)
 
     def _check_stamp(self, booking: dict[str, Any]) -> None:
         """Report a booking whose timestamp is in the future. Log time is the median of the members' clocks, so one wrong clock
@@ -148,22 +150,22 @@ class RawPerson(Person):
         """
         ahead_seconds = datetime.fromisoformat(booking["created_at"]).timestamp() - time.time()
         if ahead_seconds > STAMP_AHEAD_SECONDS:
-            self.storm.diary.strange.append(
+            self.workload.history.violations.append(
                 f"booking {booking['id']} is stamped {ahead_seconds:.1f} s ahead of the clock"
             )
 
-    async def cancel(self, booking: str) -> Made | No | None:
-        made = self._made(await self._write("cancel", f"/api/v1/bookings/{booking}/cancel", {}))
-        if isinstance(made, Made) and not (self._earlier and self._earlier[-1].user_id == self.user_id):
+    async def cancel(self, booking: str) -> Committed | Rejected | None:
+        made = self._write_result(await self._write("cancel", f"/api/v1/bookings/{booking}/cancel", {}))
+        if isinstance(made, Committed) and not (self._earlier and self._earlier[-1].user_id == self.user_id):
             self._earlier.append(Account(self.user_id, self._token, booking, time.monotonic()))
         return made
 
-    def _made(self, response: RawResponse | None) -> Made | No | None:
+    def _write_result(self, response: RawResponse | None) -> Committed | Rejected | None:
         if response is None:
             return None
         if response.status >= 400:
-            return No(response.code, response.index)
-        return Made(response.body["id"], *log_position(response.body["revision"]))
+            return Rejected(response.code, response.index)
+        return Committed(response.body["id"], *log_position(response.body["revision"]))
 
     async def read_availability(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
         response = await self._read("look", f"/api/v1/spaces/{SPACE}/availability?date={day.isoformat()}")
@@ -206,11 +208,11 @@ class RawPerson(Person):
             response = await self._request(kind, node, "POST", path, body, key)
             if response is not None and response.status < 500 and response.status not in (401, 429):
                 if kind in ("book", "cancel"):
-                    self.storm.diary.keys.append(
-                        Keyed(self.user_id, key, path, body, str(response.status), sent_at)
+                    self.workload.history.keys.append(
+                        KeyedWrite(self.user_id, key, path, body, str(response.status), sent_at)
                     )
                 return response
-            if time.monotonic() > sent_at + SETTLE_SECONDS or self.storm.stopping.is_set():
+            if time.monotonic() > sent_at + SETTLE_SECONDS or self.workload.stopping.is_set():
                 return None
             await asyncio.sleep(self.rng.uniform(0.01, 0.05))
         return None
@@ -231,8 +233,8 @@ class RawPerson(Person):
         if method == "GET" and self.sent:
             headers["Deskraft-Min-Index"] = str(self.sent)
         began = time.monotonic()
-        self.storm.diary.asked[int(began)] += 1
-        up = self.storm.up(node)
+        self.workload.history.asked[int(began)] += 1
+        up = self.workload.up(node)
         response: RawResponse | None = None
         try:
             async with self._session.request(
@@ -252,15 +254,17 @@ class RawPerson(Person):
             pass  # A missing response is recorded below and counts against availability.
         code = "" if response is None else response.code
         allowed = code in ("unavailable", "outcome-unknown") or (
-            code == "no-room" and kind in GROWING and self.storm.short_of_disk_space()
+            code == "no-room" and kind in GROWING and self.workload.short_of_disk_space()
         )
         if response is not None and response.status >= 500 and not allowed:
-            self.storm.diary.strange.append(f"{node} answered {method} {path} with {response}")
-        if up and self.storm.up(node):  # Requests to a node that is down do not count against availability.
+            self.workload.history.violations.append(f"{node} answered {method} {path} with {response}")
+        if up and self.workload.up(
+            node
+        ):  # Requests to a node that is down do not count against availability.
             status = 0 if response is None else response.status
             final = response is not None and (response.status < 500 or code == "no-room")
             row = Call(began, time.monotonic() - began, kind, node, status, code, final, method == "POST")
-            self.storm.diary.calls.append(row)
+            self.workload.history.calls.append(row)
         return response
 
 
@@ -284,11 +288,11 @@ class RawResponse:
         return f"{self.status} {self.code} ({self.body.get('title', '')})" if self.code else str(self.status)
 
 
-class LibraryPerson(Person):
+class LibraryWorker(Worker):
     """A chaos client that uses the Python client library, as an application would."""
 
-    def __init__(self, storm: Storm, name: str, urls: dict[str, str]) -> None:
-        super().__init__(storm, name)
+    def __init__(self, workload: Workload, name: str, urls: dict[str, str]) -> None:
+        super().__init__(workload, name)
         self._urls = list(urls.values())
         self._client: Client | None = None
 
@@ -297,12 +301,12 @@ class LibraryPerson(Person):
         if self._client is not None:
             await self._client.close()
 
-    async def introduce(self, login: str) -> None:
+    async def register(self, login: str) -> None:
         self.live.clear()
         await self.close()
         self._client = Client(self._urls, random=self.rng)
         user = None
-        while not self.storm.stopping.is_set():
+        while not self.workload.stopping.is_set():
             try:
                 # Register only once, because the idempotency key may expire before a login succeeds.
                 if user is None:
@@ -313,15 +317,17 @@ class LibraryPerson(Person):
             except NoNodeAnswers:
                 continue
             except Refused as error:
-                no_room = error.code == "no-room" and self.storm.short_of_disk_space()
+                no_room = error.code == "no-room" and self.workload.short_of_disk_space()
                 # Overload (429) and a full disk are legitimate rejections; any other, such as an unknown login, is a violation.
                 if error.status != 429 and not no_room:
-                    self.storm.diary.strange.append(f"{login} was refused: {error.status} {error.code}")
-                    await self.storm.stopping.wait()  # Retrying would only repeat the violation.
+                    self.workload.history.violations.append(
+                        f"{login} was refused: {error.status} {error.code}"
+                    )
+                    await self.workload.stopping.wait()  # Retrying would only repeat the violation.
                 await asyncio.sleep(0.2)
                 continue
             self.user_id = user.id
-            self.storm.diary.passwords[user.id] = login
+            self.workload.history.passwords[user.id] = login
             return
 
     async def log_in(self) -> None:
@@ -330,14 +336,14 @@ class LibraryPerson(Person):
 
     @property
     def client(self) -> Client:
-        """Return the library client, which exists only after `introduce`."""
+        """Return the library client, which exists only after `register`."""
         assert self._client is not None
         return self._client
 
     @contextmanager
     def _counted(self, kind: str, *, write: bool) -> Iterator[None]:
         began = time.monotonic()
-        self.storm.diary.asked[int(began)] += 1
+        self.workload.history.asked[int(began)] += 1
         status, code, final = 200, "", True
         try:
             yield
@@ -349,9 +355,9 @@ class LibraryPerson(Person):
             raise
         finally:
             row = Call(began, time.monotonic() - began, kind, "", status, code, final, write)
-            self.storm.diary.calls.append(row)
+            self.workload.history.calls.append(row)
 
-    async def _change(self, kind: str, call: Callable[[str], Any]) -> Made | No | None:
+    async def _change(self, kind: str, call: Callable[[str], Any]) -> Committed | Rejected | None:
         key = f"{self.name}-{self.rng.getrandbits(64):x}"
         give_up_at = time.monotonic() + SETTLE_SECONDS
         while time.monotonic() < give_up_at:
@@ -359,22 +365,22 @@ class LibraryPerson(Person):
                 with self._counted(kind, write=True):
                     booking: Booking = await call(key)
             except Refused as error:
-                if error.code == "no-room" and not (kind in GROWING and self.storm.short_of_disk_space()):
-                    self.storm.diary.strange.append(f"{kind} was refused for want of room")
+                if error.code == "no-room" and not (kind in GROWING and self.workload.short_of_disk_space()):
+                    self.workload.history.violations.append(f"{kind} was refused for want of room")
                 if error.status not in (401, 429, 507):
-                    return No(error.code, self.client.last_receipt[0])
+                    return Rejected(error.code, self.client.last_receipt[0])
                 await asyncio.sleep(0.05)
             except NoNodeAnswers:
-                if self.storm.stopping.is_set():
+                if self.workload.stopping.is_set():
                     return None
             else:
-                return Made(booking.id, 0, 0)  # The library does not expose the write's log index.
+                return Committed(booking.id, 0, 0)  # The library does not expose the write's log index.
         return None
 
-    async def book(self, seat: str, moment: datetime) -> Made | No | None:
+    async def book(self, seat: str, moment: datetime) -> Committed | Rejected | None:
         return await self._change("book", lambda key: self.client.book(SPACE, seat, moment, key=key))
 
-    async def cancel(self, booking: str) -> Made | No | None:
+    async def cancel(self, booking: str) -> Committed | Rejected | None:
         return await self._change("cancel", lambda key: self.client.cancel(booking, key=key))
 
     async def read_availability(self, day: date) -> tuple[int, dict[str, list[int]]] | None:

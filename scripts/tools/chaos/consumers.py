@@ -1,6 +1,6 @@
 """Event consumers of a chaos run, and their checks: two feed readers and a webhook receiver.
 
-- The **library** reader fails over to another node whenever its node fails. The **wanderer** uses raw HTTP and switches nodes
+- The **library** reader fails over to another node whenever its node fails. The **node-switching** reader uses raw HTTP and switches nodes
   every few seconds, resuming from its last event id. Both must receive the same events, exactly once, in log order and without
   gaps. The events that the nodes retain at the end must match them.
 - The receiver (`webhook_receiver`) is a process that the `receiver` fault kills. Its file must contain every event at least
@@ -33,11 +33,11 @@ from deskraft.client._sse import MessageReader
 from deskraft.client.errors import DeskraftError
 from deskraft.client.events import Reset
 from scripts.tools.chaos.passes import PAID_SPACE
-from scripts.tools.chaos.people import FIXED_SPACE, ROOM_SPACE
+from scripts.tools.chaos.workload import FIXED_SPACE, ROOM_SPACE
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation
 from scripts.tools.cluster import heavy_writes
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ProcessCluster
-from scripts.tools.cluster.webhook_failover import complaints
+from scripts.tools.cluster.webhook_failover import find_violations
 
 TYPES = ("deskraft.booking",)
 STAYS_SECONDS = (1.0, 5.0)  # Range of time for which the node-switching reader stays on one node.
@@ -121,7 +121,7 @@ class Consumers:
     receiver: Receiver
     after: str
     by_library: list[Event] = field(default_factory=list)
-    by_wandering: list[Event] = field(default_factory=list)
+    by_switching: list[Event] = field(default_factory=list)
     # The events that each node still retains at the end of the run.
     kept: dict[str, list[Event]] = field(default_factory=dict)
     moves: int = 0
@@ -144,7 +144,9 @@ class Consumers:
         except DeskraftError as error:
             self.resets.append(f"the library's reader gave up: {error}")
 
-    async def wander(self, session: aiohttp.ClientSession, urls: dict[str, str], rng: random.Random) -> None:
+    async def read_switching_nodes(
+        self, session: aiohttp.ClientSession, urls: dict[str, str], rng: random.Random
+    ) -> None:
         """Read the event stream over raw HTTP, switching to a random node every few seconds."""
         reader = MessageReader(self.after)
         while True:
@@ -154,7 +156,7 @@ class Consumers:
                 async with asyncio.timeout(rng.uniform(*STAYS_SECONDS)):
                     reader = await self._listen(session, url, reader.last_id or self.after)
             except (aiohttp.ClientError, TimeoutError, OSError):
-                reader = MessageReader(self.by_wandering[-1].id if self.by_wandering else self.after)
+                reader = MessageReader(self.by_switching[-1].id if self.by_switching else self.after)
             await asyncio.sleep(0.05)
 
     async def _listen(self, session: aiohttp.ClientSession, url: str, last_id: str) -> MessageReader:
@@ -182,7 +184,7 @@ class Consumers:
                         self.resets.append(f"the node-switching reader was reset by {url}")
                     else:
                         event = json.loads(message.data)
-                        self.by_wandering.append(
+                        self.by_switching.append(
                             Event(
                                 message.id, event["type"], event["subject"], event["data"].get("space_id", "")
                             )
@@ -209,7 +211,7 @@ class Consumers:
         give_up_at = time.monotonic() + within_seconds + len(backlog) / LEAST_BACKLOG_RATE
         while time.monotonic() < give_up_at:
             delivered = {each["id"] for each in await asyncio.to_thread(self.receiver.deliveries)}
-            readers = all(one and one[-1].place >= newest for one in (self.by_library, self.by_wandering))
+            readers = all(one and one[-1].place >= newest for one in (self.by_library, self.by_switching))
             if readers and delivered.issuperset(event.id for event in self.by_library):
                 return
             await asyncio.sleep(1.0)
@@ -217,21 +219,21 @@ class Consumers:
     def check(self, operations: Sequence[Operation]) -> list[str]:
         """Check the received events against each other, the nodes' feeds and the client history. Return the violations."""
         wrong = list(self.resets)
-        readers = {"the library's reader": self.by_library, "the node-switching reader": self.by_wandering}
+        readers = {"the library's reader": self.by_library, "the node-switching reader": self.by_switching}
         for name, heard in readers.items():
             wrong += _order(name, heard)
             for node_id, events in self.kept.items():
                 since = [each for each in heard if events and each.place >= events[0].place]
                 wrong += _differ(name, since, f"the feed of {node_id}", events)
         wrong += _differ(
-            "the library's reader", self.by_library, "the node-switching reader", self.by_wandering
+            "the library's reader", self.by_library, "the node-switching reader", self.by_switching
         )
         wrong += _against_responses(self.by_library, operations)
         arrived = self.receiver.deliveries()
         self.delivered = len(arrived)
         self.repeats = len(arrived) - len({each["id"] for each in arrived})
         committed = {event.id: event.subject for event in self.by_library}
-        wrong += [f"webhook: {each}" for each in complaints(committed, arrived)[:MAX_REPORTED]]
+        wrong += [f"webhook: {each}" for each in find_violations(committed, arrived)[:MAX_REPORTED]]
         return wrong
 
     def figures(self) -> dict[str, int]:
@@ -317,7 +319,7 @@ async def consuming(
         made = Consumers(cluster, client, receiver, page.position)
         tasks = [
             asyncio.create_task(made.read()),
-            asyncio.create_task(made.wander(session, urls, random.Random(f"{seed} wanderer"))),
+            asyncio.create_task(made.read_switching_nodes(session, urls, random.Random(f"{seed} wanderer"))),
         ]
         try:
             yield made

@@ -8,38 +8,40 @@ from typing import TYPE_CHECKING
 
 from deskraft.client.errors import DeskraftError
 from scripts.tools.chaos.deck import Deck
-from scripts.tools.chaos.faults import FAULTS, Field
-from scripts.tools.chaos.faults.stage import FaultSetupError
+from scripts.tools.chaos.faults import FAULTS, Nemesis
+from scripts.tools.chaos.faults.testbed import FaultSetupError
 
 if TYPE_CHECKING:
-    from scripts.tools.chaos.storm import Plan
+    from scripts.tools.chaos.runner import Plan
 
 OVERLAP_SHARE = 0.3  # The probability that a fault begins while the previous one is still active.
 NO_TURN = "the run ended before its turn"
 NO_EFFECT = "it had no effect at its turn: its set-up failed, or there was nothing to damage"
 
 
-async def inject_until(at: Field, plan: Plan, until: float) -> dict[str, str]:
+async def inject_until(nemesis: Nemesis, plan: Plan, until: float) -> dict[str, str]:
     """Inject the plan's faults until the time `until`. Return the reason for each of its kinds that was not injected."""
     deck = Deck(plan.faults, plan.seed)
     async with asyncio.TaskGroup() as tasks:
         active: dict[asyncio.Task[None], str] = {}
-        while time.monotonic() < until or len(at.struck) < plan.least_faults:
-            name = deck.deal(at.injected)
+        while time.monotonic() < until or len(nemesis.faults) < plan.least_faults:
+            name = deck.deal(nemesis.injected)
             if not plan.overlapping:
-                await asyncio.sleep(plan.every_seconds * at.rng.uniform(0.2, 0.4))
+                await asyncio.sleep(plan.every_seconds * nemesis.rng.uniform(0.2, 0.4))
                 # The rest of the interval is left for recovery.
-                await inject(at, name, plan.every_seconds * at.rng.uniform(0.3, 0.6))
+                await inject(nemesis, name, plan.every_seconds * nemesis.rng.uniform(0.3, 0.6))
                 continue
-            await asyncio.sleep(plan.every_seconds * at.rng.uniform(0.3, 1.0))
+            await asyncio.sleep(plan.every_seconds * nemesis.rng.uniform(0.3, 1.0))
             active = {task: kind for task, kind in active.items() if not task.done()}
-            if active and not (_may_overlap(name, list(active.values())) and at.rng.random() < OVERLAP_SHARE):
+            if active and not (
+                _may_overlap(name, list(active.values())) and nemesis.rng.random() < OVERLAP_SHARE
+            ):
                 await asyncio.wait(active)
-                await asyncio.sleep(plan.every_seconds * at.rng.uniform(0.3, 1.0))
-            seconds = plan.every_seconds * at.rng.uniform(0.3, 1.0)
-            active[tasks.create_task(inject(at, name, seconds))] = name
+                await asyncio.sleep(plan.every_seconds * nemesis.rng.uniform(0.3, 1.0))
+            seconds = plan.every_seconds * nemesis.rng.uniform(0.3, 1.0)
+            active[tasks.create_task(inject(nemesis, name, seconds))] = name
             await asyncio.sleep(0)  # Let the fault begin, so that it counts towards `least_faults`.
-    missing = [name for name in plan.faults if name not in at.injected]
+    missing = [name for name in plan.faults if name not in nemesis.injected]
     return {name: NO_EFFECT if name in deck.dealt else NO_TURN for name in missing}
 
 
@@ -48,17 +50,17 @@ def _may_overlap(name: str, active: list[str]) -> bool:
     return len(active) == 1 and FAULTS[name].beside and not FAULTS[active[0]].exclusive
 
 
-async def inject(at: Field, name: str, seconds: float) -> None:
+async def inject(nemesis: Nemesis, name: str, seconds: float) -> None:
     """Inject one fault and let it heal. A failure of either goes into the verdict, so that the run can continue."""
     began = time.monotonic()
     try:
-        await FAULTS[name].strike(at, seconds)
+        await FAULTS[name].inject(nemesis, seconds)
     except FaultSetupError as error:
-        concurrent = [fault for fault in at.struck if not fault.ended or fault.ended > began]
+        concurrent = [fault for fault in nemesis.faults if not fault.ended or fault.ended > began]
         # Another fault may have taken down the node that this one needed.
         if any(fault.down and fault.kind != name for fault in concurrent):
-            at.verdict.not_judged.append(f"{name} during another fault")
+            nemesis.verdict.not_judged.append(f"{name} during another fault")
         else:
-            at.verdict.errors.append(f"the set-up of {name} failed: {error}")
+            nemesis.verdict.errors.append(f"the set-up of {name} failed: {error}")
     except (AssertionError, TimeoutError, DeskraftError) as error:
-        at.verdict.behaviour.append(f"{name} did not heal: {error}")
+        nemesis.verdict.behaviour.append(f"{name} did not heal: {error}")

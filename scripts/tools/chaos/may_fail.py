@@ -22,9 +22,9 @@ from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_verdicts, verdict
 from deskraft.client.models import Verdict
 from deskraft.node.raft.leader_losses import WINDOW_SECONDS
-from scripts.tools.chaos.faults import Field, Kind, stage_for
+from scripts.tools.chaos.faults import FaultKind, Nemesis, testbed_for
 from scripts.tools.chaos.faults.lasting import LASTING
-from scripts.tools.chaos.faults.stage import FaultSetupError, keep_mounts_to_ourselves
+from scripts.tools.chaos.faults.testbed import FaultSetupError, keep_mounts_to_ourselves
 from scripts.tools.chaos.namespace_network import live_apart, spaces_for
 from scripts.tools.chaos.proxy_network import on_wires
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster, with_constants
@@ -39,22 +39,24 @@ BOOKING_SECONDS = 15.0
 RESERVE_SECONDS = 2.0
 
 
-class _Aimed(Field):
-    """A field whose first victim is the leader or a follower, as `at_leader` says."""
+class _TargetedNemesis(Nemesis):
+    """A nemesis whose first victim is the leader or a follower, as `at_leader` says."""
 
     at_leader = False
 
     def victim(self, *, leader: bool | None = None) -> NodeProcess:
-        return super().victim(leader=leader if self.struck else self.at_leader)
+        return super().victim(leader=leader if self.faults else self.at_leader)
 
 
 @asynccontextmanager
-async def _field(kind: Kind, size: int, folder: Path, rng: random.Random) -> AsyncIterator[_Aimed]:
+async def _nemesis(
+    kind: FaultKind, size: int, folder: Path, rng: random.Random
+) -> AsyncIterator[_TargetedNemesis]:
     ids = [f"n{number + 1}" for number in range(size)]
     program = with_constants({"deskraft.node.raft.disk_reserves.WORD_SECONDS": RESERVE_SECONDS})
-    with stage_for(folder, ids, [kind]) as stage:
-        start = partial(running_cluster, folder, size, environment_of=stage.environment_of, program=program)
-        aimed = partial(_Aimed, rng=rng, stage=stage, one_at_a_time=True)
+    with testbed_for(folder, ids, [kind]) as testbed:
+        start = partial(running_cluster, folder, size, environment_of=testbed.environment_of, program=program)
+        aimed = partial(_TargetedNemesis, rng=rng, testbed=testbed, one_at_a_time=True)
         if kind.network == "namespaces":
             with spaces_for(ids) as spaces:
                 async with start(
@@ -63,8 +65,8 @@ async def _field(kind: Kind, size: int, folder: Path, rng: random.Random) -> Asy
                     yield aimed(cluster, spaces.network(cluster))
         else:
             async with (
-                start(under_of=lambda _: stage.under) as cluster,
-                on_wires(cluster, stage.names) as network,
+                start(under_of=lambda _: testbed.under) as cluster,
+                on_wires(cluster, testbed.names) as network,
             ):
                 yield aimed(cluster, network)
 
@@ -72,17 +74,17 @@ async def _field(kind: Kind, size: int, folder: Path, rng: random.Random) -> Asy
 async def check(name: str, size: int, folder: Path, *, at_leader: bool, seed: int = 0) -> list[Verdict]:
     """Run the check, and return the verdicts that it acted on. Raises TimeoutError if the survivors cannot book."""
     kind = LASTING[name]
-    async with _field(kind, size, folder, random.Random(seed)) as at:
-        at.at_leader = at_leader
-        at.events = {name: kind.event}
-        user = await Raw(at.cluster.session).sign_in(list(at.cluster), "ada", rng=at.rng)
-        at.leader = (await at.cluster.wait_for_leader()).id
-        fault = asyncio.ensure_future(kind.strike(at, FAULT_SECONDS))
+    async with _nemesis(kind, size, folder, random.Random(seed)) as nemesis:
+        nemesis.at_leader = at_leader
+        nemesis.events = {name: kind.event}
+        user = await Raw(nemesis.cluster.session).sign_in(list(nemesis.cluster), "ada", rng=nemesis.rng)
+        nemesis.leader = (await nemesis.cluster.wait_for_leader()).id
+        fault = asyncio.ensure_future(kind.inject(nemesis, FAULT_SECONDS))
         try:
             await asyncio.sleep(SETTLE_SECONDS)
             if fault.done():
                 raise FaultSetupError(f"{name} did not last") from fault.exception()
-            return await _try_each_node(at, user)
+            return await _try_each_node(nemesis, user)
         finally:
             # The cluster is discarded, so the second cancellation cuts the fault's repair short.
             while fault.cancel():
@@ -90,28 +92,28 @@ async def check(name: str, size: int, folder: Path, *, at_leader: bool, seed: in
             await asyncio.gather(fault, return_exceptions=True)
 
 
-async def _try_each_node(at: Field, user: Raw) -> list[Verdict]:
-    faulty_ids = at.struck[0].members
-    nodes = sorted(at.cluster, key=lambda node: (node.id in faulty_ids, node.id != at.leader))
+async def _try_each_node(nemesis: Nemesis, user: Raw) -> list[Verdict]:
+    faulty_ids = nemesis.faults[0].members
+    nodes = sorted(nemesis.cluster, key=lambda node: (node.id in faulty_ids, node.id != nemesis.leader))
     day = f"{datetime.now(UTC) + timedelta(days=7):%Y-%m-%d}"
     verdicts = []
     for turn, node in enumerate(nodes):
-        promise = await _verdict(at.cluster)
+        promise = await _verdict(nemesis.cluster)
         verdicts.append(promise)
         lost = [node, *(other for other in nodes if other is not node)][: promise.may_fail]
-        at.say(f"{promise}. Killed: {', '.join(other.id for other in lost) or 'none'}")
+        nemesis.say(f"{promise}. Killed: {', '.join(other.id for other in lost) or 'none'}")
         for other in lost:
             # A process cannot exit while a tracer holds its disk call, so nothing waits for the exit here.
             if other.alive:
                 os.kill(other.pid, signal.SIGKILL)
-        await asyncio.sleep(RESERVE_SECONDS if at.stage.disks else 0)
+        await asyncio.sleep(RESERVE_SECONDS if nemesis.testbed.disks else 0)
         survivors = [other for other in nodes if other not in lost]
         response = await user.post_with_retries(
             survivors,
             "/api/v1/bookings",
             slot(day, 10 + turn),
             f"turn-{turn}",
-            rng=at.rng,
+            rng=nemesis.rng,
             timeout_seconds=BOOKING_SECONDS,
         )
         assert response.status == 201, response
@@ -120,7 +122,7 @@ async def _try_each_node(at: Field, user: Raw) -> list[Verdict]:
         for other in lost:
             await other.wait_for_exit()
             other.start()
-            await at.cluster.wait_for_status(other)
+            await nemesis.cluster.wait_for_status(other)
         await asyncio.sleep(REJOIN_SECONDS)
     return verdicts
 
@@ -154,7 +156,7 @@ def main() -> None:
     parser.add_argument("fault", choices=LASTING)
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
     parser.add_argument(
-        "--seed", type=int, default=0, help="an odd seed strikes the leader, an even one a follower"
+        "--seed", type=int, default=0, help="an odd seed targets the leader, an even one a follower"
     )
     args = parser.parse_args()
     if LASTING[args.fault].network == "namespaces":

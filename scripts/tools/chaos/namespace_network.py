@@ -18,7 +18,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from scripts.tools.chaos.proxy_network import API, Network, Weather, Wire
+from scripts.tools.chaos.proxy_network import API, Impairment, Network, Wire
 from scripts.tools.cluster.cluster import ProcessCluster
 
 CLONE_NEWNET = 0x4000_0000  # From linux/sched.h.
@@ -33,12 +33,12 @@ RULES = f"""
 table inet chaos {{
     set silent {{ type ipv4_addr; }}
     set broken {{ type ipv4_addr; flags timeout; timeout {RESET_MS}ms; }}
-    chain weather {{ }}
+    chain impairment {{ }}
     chain arriving {{
         type filter hook input priority 0;
         ip saddr @silent drop
         meta l4proto tcp ip saddr @broken reject with tcp reset
-        jump weather
+        jump impairment
     }}
 }}
 """
@@ -66,7 +66,7 @@ def live_apart() -> None:
     _tool("ip", "link", "set", "lo", "up")
 
 
-class Space:
+class NetworkNamespace:
     """One member's network namespace, attached to the bridge with its own IP address."""
 
     def __init__(self, member: str, address: str) -> None:
@@ -77,7 +77,7 @@ class Space:
             "nsenter",
             f"--net=/proc/{os.getpid()}/fd/{self._file}",
         )
-        self._weather: dict[str, Weather] = {}
+        self._impairment: dict[str, Impairment] = {}
         port = f"to-{member}"
         _tool("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", self.enter[1][6:])
         _tool("ip", "link", "set", port, "master", "chaos", "up")
@@ -90,12 +90,12 @@ class Space:
         """Apply nft commands atomically inside this namespace."""
         _tool(*self.enter, "nft", "-f", "-", text=text)
 
-    def suffer(self, source: str, weather: Weather) -> None:
+    def impair(self, source: str, impairment: Impairment) -> None:
         """Set the packet loss and rate limit for packets that arrive from `source`."""
-        self._weather[source] = weather
-        lines = ["flush chain inet chaos weather"]
-        for address, each in self._weather.items():
-            begin = f"add rule inet chaos weather ip saddr {address}"
+        self._impairment[source] = impairment
+        lines = ["flush chain inet chaos impairment"]
+        for address, each in self._impairment.items():
+            begin = f"add rule inet chaos impairment ip saddr {address}"
             if each.loss:
                 lines.append(f"{begin} numgen random mod 1000 < {round(each.loss * 1000)} drop")
             if each.bytes_per_second:
@@ -111,25 +111,27 @@ class Space:
 class PacketWire:
     """A `Wire` that filters the packets from one source address as they arrive in a member's namespace."""
 
-    def __init__(self, sender: str, receiver: str, source: str, space: Space, address: str) -> None:
+    def __init__(
+        self, sender: str, receiver: str, source: str, space: NetworkNamespace, address: str
+    ) -> None:
         self.sender = sender
         self.receiver = receiver
         self.address = address
         self._source = source
         self._space = space
-        self._weather = Weather()
+        self._impairment = Impairment()
         self._holds = 0
 
     @property
-    def weather(self) -> Weather:
+    def impairment(self) -> Impairment:
         """Return the wire's current packet loss and rate limit."""
-        return self._weather
+        return self._impairment
 
-    @weather.setter
-    def weather(self, weather: Weather) -> None:
-        assert not weather.delay_seconds, "packets are not delayed: nft cannot"
-        self._weather = weather
-        self._space.suffer(self._source, weather)
+    @impairment.setter
+    def impairment(self, impairment: Impairment) -> None:
+        assert not impairment.delay_seconds, "packets are not delayed: nft cannot"
+        self._impairment = impairment
+        self._space.impair(self._source, impairment)
 
     def hold(self) -> None:
         """Drop all packets on this wire until the matching `let_go`."""
@@ -148,11 +150,13 @@ class PacketWire:
         self._space.rule(f"add element inet chaos broken {{ {self._source} }}")
 
 
-class Spaces:
+class NetworkNamespaces:
     """The network namespaces of all members. Created by `spaces_for`."""
 
     def __init__(self, members: list[str]) -> None:
-        self.of = {member: Space(member, f"{NET}.{number + 1}") for number, member in enumerate(members)}
+        self.of = {
+            member: NetworkNamespace(member, f"{NET}.{number + 1}") for number, member in enumerate(members)
+        }
 
     @property
     def hosts(self) -> list[str]:
@@ -174,12 +178,12 @@ class Spaces:
 
 
 @contextmanager
-def spaces_for(members: list[str]) -> Iterator[Spaces]:
+def spaces_for(members: list[str]) -> Iterator[NetworkNamespaces]:
     """Create a bridge in this process's namespace (see `live_apart`) and attach a new namespace for each member."""
     _tool("ip", "link", "add", "chaos", "type", "bridge")
     _tool("ip", "address", "add", f"{HERE}/24", "dev", "chaos")
     _tool("ip", "link", "set", "chaos", "up")
-    made = Spaces(members)
+    made = NetworkNamespaces(members)
     try:
         yield made
     finally:

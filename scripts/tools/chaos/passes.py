@@ -15,8 +15,8 @@ from typing import Any
 
 import aiohttp
 
-from scripts.tools.chaos.people import FIRST_DAY, SPACE_RULES
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import FIRST_DAY, SPACE_RULES
 from scripts.tools.cluster.arena import new_key
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from scripts.tools.cluster.raw import PASSWORD, Raw, RawResponse
@@ -28,7 +28,7 @@ RETRY_SECONDS = 10.0  # Shorter than the idempotency key lifetime of any run.
 PAUSE_SECONDS = 0.3
 
 
-def complaints(
+def find_violations(
     balance: Mapping[str, Any], bookings: Sequence[Mapping[str, Any]], least: int, most: int
 ) -> list[str]:
     """Check a team's day pass balance against its bookings and the bounds `least` and `most` on granted passes. Return the violations."""
@@ -140,6 +140,6 @@ class PassLoad:
             node = await self._cluster.wait_for_leader()
             (balance,) = (await self._cashier.get(node, PASSES)).body["items"]
             bookings = await self._cashier.all_bookings(node)
-            verdict.safety += complaints(balance, bookings, self._least, self._most)
+            verdict.safety += find_violations(balance, bookings, self._least, self._most)
         except (AssertionError, KeyError, ValueError, aiohttp.ClientError, OSError) as error:
             verdict.errors.append(f"the passes cannot be read after the chaos run: {error!r}")

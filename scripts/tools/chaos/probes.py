@@ -55,7 +55,7 @@ T = TypeVar("T")
 
 
 @dataclass
-class Made:
+class TimedWrite:
     """The start and end time of one successful background write."""
 
     began: float
@@ -71,7 +71,7 @@ class Bench:
     admin: Client
     rng: random.Random
     network: Network | None = None
-    writes: list[Made] = field(default_factory=list)
+    writes: list[TimedWrite] = field(default_factory=list)
     failed: list[str] = field(default_factory=list)
     seen: dict[str, list[float]] = field(default_factory=dict)
     rates: dict[str, float] = field(default_factory=dict)  # Responses per second, by kind of request.
@@ -101,8 +101,8 @@ class Bench:
         assert self.admin.session is not None
         return {"Authorization": f"Bearer {self.admin.session.access_token}"}
 
-    async def probe(self, node: NodeProcess, struck: float, *, write: bool) -> float:
-        """Retry a write or read on `node` until it succeeds, and return the seconds since the fault at time `struck`."""
+    async def probe(self, node: NodeProcess, injected_at: float, *, write: bool) -> float:
+        """Retry a write or read on `node` until it succeeds, and return the seconds since the fault at time `injected_at`."""
         self._serial += 1
         number = self._serial
         start = FIRST_DAY + timedelta(hours=number % HOURS)
@@ -111,23 +111,23 @@ class Bench:
         method, path = ("POST", "/api/v1/bookings") if write else ("GET", "/history?limit=1")
         headers = {**self.headers, **({"Idempotency-Key": f"probe-{number}"} if write else {})}
         timeout = aiohttp.ClientTimeout(total=ATTEMPT_SECONDS)
-        while time.monotonic() - struck < PROBE_SECONDS:
+        while time.monotonic() - injected_at < PROBE_SECONDS:
             try:
                 async with self.session.request(
                     method, node.url + path, json=body if write else None, headers=headers, timeout=timeout
                 ) as answer:
                     text = await answer.text()
                     if answer.status < 400:
-                        return time.monotonic() - struck
+                        return time.monotonic() - injected_at
                     assert answer.status == 503, (answer.status, text)
             except (aiohttp.ClientError, TimeoutError):
                 pass  # Retry, as a real client would.
             await asyncio.sleep(PROBE_AGAIN_SECONDS)
         raise TimeoutError(f"{node.id} has not answered for {PROBE_SECONDS} s\n{self.cluster.logs()}")
 
-    async def probes(self, struck: float, nodes: Sequence[NodeProcess]) -> None:
+    async def probes(self, injected_at: float, nodes: Sequence[NodeProcess]) -> None:
         """Probe all `nodes` with a write and a read concurrently, and record the fastest and slowest recovery times."""
-        asked = [self.probe(node, struck, write=write) for write in (True, False) for node in nodes]
+        asked = [self.probe(node, injected_at, write=write) for write in (True, False) for node in nodes]
         took = await asyncio.gather(*asked)
         writes, reads = took[: len(nodes)], took[len(nodes) :]
         self.note("first write", min(writes))
@@ -152,7 +152,7 @@ class Bench:
         except DeskraftError as error:
             self.failed.append(f"{type(error).__name__}: {error}")
             return None
-        self.writes.append(Made(began, time.monotonic()))
+        self.writes.append(TimedWrite(began, time.monotonic()))
         return made
 
     async def work(self, number: int, stop: asyncio.Event) -> None:
@@ -174,7 +174,7 @@ class Bench:
 
 
 @asynccontextmanager
-async def bench(members: int, seed: int, *, wires: bool, loaded: bool = True) -> AsyncIterator[Bench]:
+async def running_bench(members: int, seed: int, *, wires: bool, loaded: bool = True) -> AsyncIterator[Bench]:
     """Start a new cluster of `members` nodes, behind proxies if `wires` is set. On exit, check that all members have converged."""
     connector = aiohttp.TCPConnector(limit=0)
     with tempfile.TemporaryDirectory(prefix="deskraft-targets-") as folder:
@@ -184,9 +184,9 @@ async def bench(members: int, seed: int, *, wires: bool, loaded: bool = True) ->
             Client(cluster.urls) as admin,
             _maybe_wires(cluster, wires) as network,
         ):
-            made = Bench(cluster, session, admin, random.Random(seed), network)
-            async with _load(made, loaded):
-                yield made
+            bench = Bench(cluster, session, admin, random.Random(seed), network)
+            async with _load(bench, loaded):
+                yield bench
             await cluster.wait_until_equal()
             cluster.assert_no_traceback()
 
@@ -201,18 +201,18 @@ async def _maybe_wires(cluster: ProcessCluster, wires: bool) -> AsyncIterator[Ne
 
 
 @asynccontextmanager
-async def _load(made: Bench, loaded: bool) -> AsyncIterator[None]:
+async def _load(bench: Bench, loaded: bool) -> AsyncIterator[None]:
     stop = asyncio.Event()
     async with asyncio.TaskGroup() as tasks:
         for number in range(WRITERS if loaded else 0):
-            tasks.create_task(made.work(number, stop))
+            tasks.create_task(bench.work(number, stop))
         try:
             yield
         finally:
             stop.set()
 
 
-class Answered(NamedTuple):
+class LoadResult(NamedTuple):
     """The results of a closed-loop load. The latencies cover only successful requests."""
 
     per_second: float
@@ -221,10 +221,10 @@ class Answered(NamedTuple):
 
 
 async def crowd(
-    made: Bench, connections: int, seconds: float, request: Callable[[int, int], tuple[str, str, object]]
-) -> Answered:
+    bench: Bench, connections: int, seconds: float, request: Callable[[int, int], tuple[str, str, object]]
+) -> LoadResult:
     """Run a closed-loop load on `connections` connections. `request(connection, turn)` returns each request's method, path and body."""
-    nodes = list(made.cluster)
+    nodes = list(bench.cluster)
     took: list[float] = []
     refused = 0
     until = time.monotonic() + seconds
@@ -237,8 +237,8 @@ async def crowd(
             if began > until:
                 return
             method, path, body = request(number, turn)
-            async with made.session.request(
-                method, node.url + path, json=body, headers=made.headers
+            async with bench.session.request(
+                method, node.url + path, json=body, headers=bench.headers
             ) as answer:
                 text = await answer.text()
             assert answer.status < 400 or answer.status in (429, 503), (answer.status, text)
@@ -248,4 +248,4 @@ async def crowd(
                 refused += 1
 
     await asyncio.gather(*(one(number) for number in range(connections)))
-    return Answered(len(took) / seconds, took, refused)
+    return LoadResult(len(took) / seconds, took, refused)

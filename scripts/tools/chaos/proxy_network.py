@@ -32,7 +32,7 @@ _Chunks = asyncio.Queue[tuple[float, bytes | OSError]]  # What a proxy has read,
 
 
 @dataclass
-class Weather:
+class Impairment:
     """The current impairments of a wire: delay, bandwidth limit and packet loss."""
 
     delay_seconds: float = 0.0  # Supported only by the proxy network.
@@ -46,7 +46,7 @@ class Wire(Protocol):
     sender: str
     receiver: str
     address: str  # The address that the sender uses to reach the receiver.
-    weather: Weather
+    impairment: Impairment
 
     def hold(self) -> None:
         """Block all traffic while keeping connections open. Holds are counted, so faults may overlap."""
@@ -77,7 +77,7 @@ class ProxiedWire:
         self.sender = sender
         self.receiver = receiver
         self.address = f"127.0.0.1:{port}"
-        self.weather = Weather()
+        self.impairment = Impairment()
         # If set, the bytes of both directions are appended to this buffer.
         self.capture: bytearray | None = None
         self._port = port
@@ -144,10 +144,10 @@ class ProxiedWire:
         data: bytes | OSError = b""
         try:
             while data := await source.read(CHUNK_BYTES):
-                await chunks.put((clock() + self.weather.delay_seconds, data))
+                await chunks.put((clock() + self.impairment.delay_seconds, data))
         except OSError as error:
             data = error
-        await chunks.put((clock() + self.weather.delay_seconds, data))
+        await chunks.put((clock() + self.impairment.delay_seconds, data))
 
     async def _carry(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
         clock, pace = asyncio.get_running_loop().time, Pace()
@@ -157,9 +157,9 @@ class ProxiedWire:
             while data := await _next_due(chunks):
                 if sink in self._forgotten:
                     continue
-                weather = self.weather
-                if weather.bytes_per_second:
-                    await asyncio.sleep(pace.pause_seconds(len(data), weather.bytes_per_second, clock()))
+                impairment = self.impairment
+                if impairment.bytes_per_second:
+                    await asyncio.sleep(pace.pause_seconds(len(data), impairment.bytes_per_second, clock()))
                 await self._whole.wait()
                 if self.capture is not None:
                     self.capture += data
@@ -220,15 +220,15 @@ class Network:
                 wire.let_go()
 
     @contextmanager
-    def under(self, weather: Weather, wires: list[Wire]) -> Iterator[None]:
-        """Apply the impairments in `weather` to `wires` during the `with` block, then clear them."""
+    def under(self, impairment: Impairment, wires: list[Wire]) -> Iterator[None]:
+        """Apply the impairments in `impairment` to `wires` during the `with` block, then clear them."""
         for wire in wires:
-            wire.weather = weather
+            wire.impairment = impairment
         try:
             yield
         finally:
             for wire in wires:
-                wire.weather = Weather()
+                wire.impairment = Impairment()
 
 
 def rewire(document: dict[str, Any], wires: list[ProxiedWire], member: str) -> dict[str, Any]:

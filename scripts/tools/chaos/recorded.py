@@ -22,7 +22,7 @@ from scripts.tools.simulator import record as records
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 RESULTS = DOCS / "results"
-STORMS = RESULTS / "storms.jsonl"
+CHAOS_RUNS = RESULTS / "storms.jsonl"
 RELIABILITY = DOCS / "operating" / "reliability.md"
 PAGES = (RELIABILITY, DOCS.parent / "README.md")
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
@@ -44,7 +44,7 @@ NODE_COUNTS = (3, 5)
 Run = dict[str, Any]
 
 
-def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
+def keep(result: Mapping[str, Any], path: Path = CHAOS_RUNS) -> None:
     """Store a chaos run, whether it passed or failed, in place of the last one with as many nodes."""
     plan = result["plan"]
     failures = [*result["violations"], *result["check_errors"]]
@@ -65,7 +65,7 @@ def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
         "archived": result["checked"].get("archived", 0),
         **{name: result[name] for name in KEPT},
     }
-    runs = storms(path) | {row["members"]: row}
+    runs = chaos_runs(path) | {row["members"]: row}
     path.write_text("".join(json.dumps(runs[nodes]) + "\n" for nodes in sorted(runs)), encoding="utf-8")
 
 
@@ -94,7 +94,7 @@ def _first_lines(messages: Sequence[str]) -> list[str]:
     return [message.partition("\n")[0] for message in messages[:10]]
 
 
-def storms(path: Path = STORMS) -> dict[int, Run]:
+def chaos_runs(path: Path = CHAOS_RUNS) -> dict[int, Run]:
     """Return the recorded chaos runs by number of nodes."""
     if not path.exists():
         return {}
@@ -106,9 +106,8 @@ def draw(document: str) -> str:
     """Return `document` with its generated blocks rendered from the stored results."""
     blocks: dict[str, Callable[[], str]] = {
         "requirements": lambda: requirements_table(requirement_runs()),
-        "three_nodes": lambda: requirements_table({3: requirement_runs()[3]}),
         "targets": _targets,
-        "chaos": lambda: chaos_table(storms()),
+        "chaos": lambda: chaos_table(chaos_runs()),
         "simulated": lambda: simulation_summary(records.load(records.PUBLISHED)),
     }
     return _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]()}\n{found[4]}", document)
@@ -205,13 +204,13 @@ def _chaos_column(run: Run) -> dict[str, str]:
 
 def simulation_summary(record: records.Record) -> str:
     """Render the long simulation as a table."""
-    struck = len(record.failpoints)
+    triggered = len(record.failpoints)
     return (
         "| Version | Simulated hours | Seeds | Faults | Failpoints triggered | Operations and reads checked | Violations |\n"
         "|---|---|---|---|---|---|---|\n"
         f"| {record.release} | {record.simulated_hours:.1f} | {record.count:,} "
         f"| {sum(record.faults.values()):,} of {len(record.faults)} kinds "
-        f"| {struck} of {struck + len(record.failpoints_never_struck)} "
+        f"| {triggered} of {triggered + len(record.failpoints_never_struck)} "
         f"| {record.operations + record.reads:,} | **{len(record.violations)}** |"
     )
 

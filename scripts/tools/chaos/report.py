@@ -14,7 +14,7 @@ from scripts.tools.chaos.service import percent
 from scripts.tools.chaos.verdict import Verdict
 
 if TYPE_CHECKING:
-    from scripts.tools.chaos.storm import Outcome
+    from scripts.tools.chaos.runner import Outcome
 
 STYLE = """
 :root { color-scheme: light; --ink: #1d2733; --quiet: #6b7785; --line: #dfe4ea; --good: #2f7d4f; --bad: #c0392b }

@@ -15,8 +15,8 @@ from deskraft import AsyncClient
 from deskraft.client.errors import DeskraftError
 from deskraft.client.models import Booking, Invitee
 from deskraft.statemachine.versions import SINCE
-from scripts.tools.chaos.people import FIRST_DAY, ROOM_SPACE
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import FIRST_DAY, ROOM_SPACE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from scripts.tools.cluster.raw import PASSWORD
 
@@ -24,7 +24,7 @@ ROOM, ORGANISER = "R1", "organiser"
 MAX_RACES = 100
 
 
-def complaints(bookings: Sequence[Booking], acknowledged: Mapping[str, str]) -> list[str]:
+def find_violations(bookings: Sequence[Booking], acknowledged: Mapping[str, str]) -> list[str]:
     """Return the violations in the final room bookings.
 
     Each booking's only guest must be named like the booking's title. `acknowledged` maps confirmed booking ids to titles.
@@ -93,6 +93,6 @@ async def meeting(cluster: ProcessCluster, seconds: float, verdict: Verdict) -> 
         if not acknowledged:
             verdict.not_judged.append("races for a room")
         try:
-            verdict.safety += complaints([each async for each in client.history()], acknowledged)
+            verdict.safety += find_violations([each async for each in client.history()], acknowledged)
         except DeskraftError as error:
             verdict.errors.append(f"the meetings cannot be read after the chaos run: {error}")

@@ -17,9 +17,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from scripts.tools.chaos.faults.fault_context import ABUSES, Return, Struck
-from scripts.tools.chaos.people import ATTEMPT_SECONDS, Call
+from scripts.tools.chaos.faults.nemesis import ABUSES, CatchUp, InjectedFault
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import ATTEMPT_SECONDS, Call
 
 LEADER_GONE = ("kill", "kill-leader", "kill-majority", "kill-all")
 LEADER_SILENT = ("pause", "isolate", "one-way")
@@ -45,13 +45,13 @@ def percent(share: float) -> str:
     return f"{math.floor(share * 1e5) / 1e3:g} %"
 
 
-def recoveries(calls: Sequence[Call], struck: Sequence[Struck], kinds: Sequence[str]) -> list[float]:
+def recoveries(calls: Sequence[Call], faults: Sequence[InjectedFault], kinds: Sequence[str]) -> list[float]:
     """Return the seconds from each leader fault until the first write that was sent after the fault is acknowledged."""
     writes = sorted(
         (call for call in calls if call.write and call.final and call.code == ""), key=lambda c: c.began
     )
     times = []
-    for fault in struck:
+    for fault in faults:
         if fault.led and fault.kind in kinds:
             after = [call.ended for call in writes if call.began >= fault.began]
             if after:
@@ -72,7 +72,7 @@ def availability(calls: Sequence[Call]) -> dict[str, float | int]:
 
 
 @dataclass
-class Served:
+class CallStats:
     """Statistics on how well the normal clients were served, for example during an abuse fault."""
 
     asked: int = 0
@@ -101,7 +101,7 @@ class Served:
         if not call.answered:
             self.failed[f"{call.kind}: {call.result}"] += 1
 
-    def complaint(self, kind: str) -> str:
+    def violation(self, kind: str) -> str:
         """Return the violation message for too few served requests."""
         failures = ", ".join(f"{what} ({count})" for what, count in self.failed.most_common(5))
         return f"{kind}: only {percent(self.share)} of {self.asked} honest requests were answered; failed: {failures}"
@@ -116,21 +116,21 @@ class Served:
         }
 
 
-def honest(calls: Sequence[Call], struck: Sequence[Struck]) -> dict[str, Served]:
+def honest(calls: Sequence[Call], faults: Sequence[InjectedFault]) -> dict[str, CallStats]:
     """Return how well the normal clients were served during each kind of abuse.
 
     Requests that overlap another fault or its recovery time are excluded, because their failures cannot be attributed to the abuse.
     """
     ordered = sorted(calls, key=lambda call: call.began)
     moments = [call.began for call in ordered]
-    found: dict[str, Served] = {}
-    for abuse in struck:
+    found: dict[str, CallStats] = {}
+    for abuse in faults:
         if abuse.kind not in ABUSES:
             continue
-        served = found.setdefault(abuse.kind, Served())
+        served = found.setdefault(abuse.kind, CallStats())
         others = [
             (each.began, each.ended + HEALED_SECONDS)
-            for each in struck
+            for each in faults
             if each.kind not in ABUSES
             and each.began < abuse.ended + ATTEMPT_SECONDS
             and each.ended + HEALED_SECONDS > abuse.began
@@ -142,17 +142,17 @@ def honest(calls: Sequence[Call], struck: Sequence[Struck]) -> dict[str, Served]
     return found
 
 
-def on_healthy_nodes(calls: Sequence[Call], struck: Sequence[Struck], node_count: int) -> Served:
+def on_healthy_nodes(calls: Sequence[Call], faults: Sequence[InjectedFault], node_count: int) -> CallStats:
     """Return how well the calls were served whose node was healthy and had a healthy majority.
 
     A call of the client library needs only the majority, because the library fails over.
     """
     outages = []
-    for fault in struck:
+    for fault in faults:
         if fault.kind not in LEAVE_NODES_HEALTHY:
             grace_seconds = HEALED_SECONDS if fault.kind in END_BEFORE_RECOVERY else 0.0
-            outages.append(Struck(fault.kind, fault.members, fault.began, fault.ended + grace_seconds))
-    served = Served()
+            outages.append(InjectedFault(fault.kind, fault.members, fault.began, fault.ended + grace_seconds))
+    served = CallStats()
     for call in calls:
         ended = call.ended
         overlapping = [outage for outage in outages if outage.began < ended and call.began < outage.ended]
@@ -162,17 +162,17 @@ def on_healthy_nodes(calls: Sequence[Call], struck: Sequence[Struck], node_count
     return served
 
 
-def without_faults(calls: Sequence[Call], struck: Sequence[Struck]) -> Served:
+def without_faults(calls: Sequence[Call], faults: Sequence[InjectedFault]) -> CallStats:
     """Return how well the calls were served while no fault was active or healing."""
-    served = Served()
+    served = CallStats()
     for call in calls:
         ended = call.ended
-        if not any(fault.began < ended and call.began < fault.ended + HEALED_SECONDS for fault in struck):
+        if not any(fault.began < ended and call.began < fault.ended + HEALED_SECONDS for fault in faults):
             served.note(call)
     return served
 
 
-def _most_nodes_out(outages: Sequence[Struck]) -> int:
+def _most_nodes_out(outages: Sequence[InjectedFault]) -> int:
     """Return the highest number of nodes that were out at one moment."""
     most = 0
     for moment in (outage.began for outage in outages):
@@ -181,18 +181,18 @@ def _most_nodes_out(outages: Sequence[Struck]) -> int:
     return most
 
 
-def check_availability(healthy: Served, under_abuse: dict[str, Served], verdict: Verdict) -> None:
+def check_availability(healthy: CallStats, under_abuse: dict[str, CallStats], verdict: Verdict) -> None:
     """Check the share of answered requests over the whole run and under each kind of abuse."""
     if not healthy.asked:
         verdict.errors.append("no request went to a healthy node that had a majority")
     elif not healthy.enough:
-        verdict.availability.append(healthy.complaint("healthy nodes"))
+        verdict.availability.append(healthy.violation("healthy nodes"))
     for kind, served in under_abuse.items():
         if not served.asked:
             verdict.not_judged.append(f"availability under {kind}")
         # An abuse may last for fewer than 1,000 requests, so a single failure counts only towards the whole run.
         elif not served.enough and served.failed.total() > 1:
-            verdict.availability.append(served.complaint(kind))
+            verdict.availability.append(served.violation(kind))
 
 
 def late(calls: Sequence[Call]) -> int:
@@ -200,10 +200,10 @@ def late(calls: Sequence[Call]) -> int:
     return sum(bool(call.node) and call.seconds > ATTEMPT_SECONDS + 0.25 for call in calls)
 
 
-def returns(calls: Sequence[Call], came_back: Sequence[Return]) -> list[dict[str, float | str]]:
+def catch_ups(calls: Sequence[Call], catch_ups: Sequence[CatchUp]) -> list[dict[str, float | str]]:
     """Summarize each catch-up from a backlog: its duration, and the p99 of raw requests to the other members before and during it."""
     summaries: list[dict[str, float | str]] = []
-    for one in came_back:
+    for one in catch_ups:
         others = [call for call in calls if call.node not in ("", one.member)]
         before = [call.seconds for call in others if one.quiet_at <= call.began < one.started_at]
         meanwhile = [call.seconds for call in others if one.started_at <= call.began < one.caught_up_at]

@@ -41,10 +41,10 @@ from scripts.tools.chaos.probes import (
     SPACE,
     WRITERS,
     Bench,
-    bench,
     crowd,
+    running_bench,
 )
-from scripts.tools.chaos.proxy_network import Weather
+from scripts.tools.chaos.proxy_network import Impairment
 from scripts.tools.cluster.cluster import NodeProcess
 from scripts.tools.simulator.record import release_name
 
@@ -70,103 +70,103 @@ class Bound:
 
 @dataclass(frozen=True)
 class Case:
-    """One failover scenario. `strike` runs one round and records its samples in `Bench.seen`."""
+    """One failover scenario. `inject` runs one round and records its samples in `Bench.seen`."""
 
     title: str
     rounds: int
     bounds: tuple[Bound, ...]
-    strike: Callable[[Bench], Awaitable[None]]
+    inject: Callable[[Bench], Awaitable[None]]
     wires: bool = False
     gentle: bool = False  # Whether this is a planned operation, during which no client library call may fail.
     loaded: bool = True
 
 
-async def _kill(at: Bench) -> None:
-    leader = await at.calm()
-    struck = time.monotonic()
+async def _kill(bench: Bench) -> None:
+    leader = await bench.calm()
+    injected_at = time.monotonic()
     os.kill(leader.pid, 9)
-    await at.probes(struck, at.others(leader))
+    await bench.probes(injected_at, bench.others(leader))
     leader.kill()
     leader.start()
 
 
-async def _kill_minority(at: Bench) -> None:
+async def _kill_minority(bench: Bench) -> None:
     """Kill the largest tolerable minority, including the leader, at once, and probe the survivors."""
-    await _kill_and_probe(at, _minority_with(at, await at.calm()))
+    await _kill_and_probe(bench, _minority_with(bench, await bench.calm()))
 
 
-async def _kill_distant(at: Bench, round_trip_seconds: float) -> None:
+async def _kill_distant(bench: Bench, round_trip_seconds: float) -> None:
     """Kill the largest tolerable minority while the nodes are far apart, and one survivor's log is shorter than the others'."""
-    await at.calm()
-    network = at.network
+    await bench.calm()
+    network = bench.network
     assert network is not None
-    with network.under(Weather(delay_seconds=round_trip_seconds / 2), network.among(lambda *_: True)):
+    with network.under(Impairment(delay_seconds=round_trip_seconds / 2), network.among(lambda *_: True)):
         await asyncio.sleep(SETTLE_SECONDS)
-        leader = await at.cluster.wait_for_leader()
-        victims = _minority_with(at, leader)
-        lagging = at.rng.choice(at.others(*victims))
+        leader = await bench.cluster.wait_for_leader()
+        victims = _minority_with(bench, leader)
+        lagging = bench.rng.choice(bench.others(*victims))
         with network.held(network.between(leader.id, lagging.id)):
-            await at.probe(leader, time.monotonic(), write=True)
-            await _kill_and_probe(at, victims)
+            await bench.probe(leader, time.monotonic(), write=True)
+            await _kill_and_probe(bench, victims)
 
 
-def _minority_with(at: Bench, leader: NodeProcess) -> list[NodeProcess]:
-    return [leader, *at.others(leader)[: (len(at.cluster.nodes) - 1) // 2 - 1]]
+def _minority_with(bench: Bench, leader: NodeProcess) -> list[NodeProcess]:
+    return [leader, *bench.others(leader)[: (len(bench.cluster.nodes) - 1) // 2 - 1]]
 
 
-async def _kill_and_probe(at: Bench, victims: list[NodeProcess]) -> None:
-    struck = time.monotonic()
+async def _kill_and_probe(bench: Bench, victims: list[NodeProcess]) -> None:
+    injected_at = time.monotonic()
     for node in victims:
         os.kill(node.pid, 9)
-    await at.probes(struck, at.others(*victims))
+    await bench.probes(injected_at, bench.others(*victims))
     for node in victims:
         node.kill()
         node.start()
 
 
-async def _stop(at: Bench) -> None:
-    leader = await at.calm()
-    struck = time.monotonic()
+async def _stop(bench: Bench) -> None:
+    leader = await bench.calm()
+    injected_at = time.monotonic()
     leader.pause()
     try:
-        await at.probes(struck, at.others(leader))
+        await bench.probes(injected_at, bench.others(leader))
     finally:
         leader.resume()
 
 
-async def _cut(at: Bench) -> None:
-    leader = await at.calm()
-    assert at.network is not None
-    wires = at.network.among(lambda one, other: leader.id in (one, other))
-    struck = time.monotonic()
-    with at.network.held(wires):
-        await at.probes(struck, at.others(leader))
+async def _cut(bench: Bench) -> None:
+    leader = await bench.calm()
+    assert bench.network is not None
+    wires = bench.network.among(lambda one, other: leader.id in (one, other))
+    injected_at = time.monotonic()
+    with bench.network.held(wires):
+        await bench.probes(injected_at, bench.others(leader))
 
 
-async def _restart(at: Bench) -> None:
+async def _restart(bench: Bench) -> None:
     """Restart each member in turn. Each restart is one sample, from SIGTERM until the member is ready again."""
-    for node in list(at.cluster):
-        await at.calm()
+    for node in list(bench.cluster):
+        await bench.calm()
         began = time.monotonic()
         status = await node.terminate()
         assert status == 0, (status, node.tail())
         node.start()
-        await at.cluster.wait_until_ready([node])
+        await bench.cluster.wait_until_ready([node])
         await asyncio.sleep(AFTER_SECONDS)
-        at.note_pause(began)
+        bench.note_pause(began)
 
 
-async def _transfer(at: Bench) -> None:
-    await at.calm()
+async def _transfer(bench: Bench) -> None:
+    await bench.calm()
     began = time.monotonic()
-    await at.admin.transfer_leadership()
+    await bench.admin.transfer_leadership()
     await asyncio.sleep(AFTER_SECONDS)
-    at.note_pause(began)
+    bench.note_pause(began)
 
 
-async def _load(at: Bench) -> None:
+async def _load(bench: Bench) -> None:
     """Measure throughput and latency under closed-loop load, first of bookings and then of history reads."""
-    await at.calm()
+    await bench.calm()
     per_seat = min(HOURS, MAX_BOOKINGS // CROWD_SEATS)
 
     def book(connection: int, turn: int) -> tuple[str, str, object]:
@@ -178,10 +178,10 @@ async def _load(at: Bench) -> None:
         return "POST", "/api/v1/bookings", body
 
     for what, request in (("bookings", book), ("histories", lambda *_: ("GET", "/history?limit=10", None))):
-        response = await crowd(at, CONNECTIONS, LOAD_SECONDS, request)
-        at.rates[what] = round(response.per_second)
-        at.seen[f"latency of {what}"] = response.seconds
-        at.failed += ["refused"] * response.refused
+        response = await crowd(bench, CONNECTIONS, LOAD_SECONDS, request)
+        bench.rates[what] = round(response.per_second)
+        bench.seen[f"latency of {what}"] = response.seconds
+        bench.failed += ["refused"] * response.refused
 
 
 FAST = (150.0, 500.0)
@@ -194,9 +194,9 @@ def _away(median_ms: float, max_ms: float) -> tuple[Bound, ...]:
 
 
 def _distant(round_trip_ms: int, target_ms: float) -> Case:
-    strike = partial(_kill_distant, round_trip_seconds=round_trip_ms / 1000)
+    inject = partial(_kill_distant, round_trip_seconds=round_trip_ms / 1000)
     title = f"SIGKILL of the leader, with survivors {round_trip_ms} ms apart"
-    return Case(title, 10, (Bound("first write", target_ms, target_ms),), strike, wires=True)
+    return Case(title, 10, (Bound("first write", target_ms, target_ms),), inject, wires=True)
 
 
 CASES = {
@@ -214,24 +214,24 @@ CASES = {
 
 async def measure(case: Case, members: int, rounds: int, seed: int) -> dict[str, Any]:
     """Run a scenario for `rounds` rounds on a new cluster, and return its results as a JSON-serializable dict."""
-    async with bench(members, seed, wires=case.wires, loaded=case.loaded) as at:
-        await at.calm()
+    async with running_bench(members, seed, wires=case.wires, loaded=case.loaded) as bench:
+        await bench.calm()
         for number in range(rounds):
-            await case.strike(at)
-            shown = ", ".join(f"{what} {values[-1] * 1e3:.0f} ms" for what, values in at.seen.items())
+            await case.inject(bench)
+            shown = ", ".join(f"{what} {values[-1] * 1e3:.0f} ms" for what, values in bench.seen.items())
             print(f"  {number + 1} of {rounds}: {shown}", flush=True)
-        await at.calm()
-    seen = {what: spread_ms(values) for what, values in at.seen.items()}
-    met = not (case.gentle and at.failed) and all(bound.met(seen[bound.what]) for bound in case.bounds)
+        await bench.calm()
+    seen = {what: spread_ms(values) for what, values in bench.seen.items()}
+    met = not (case.gentle and bench.failed) and all(bound.met(seen[bound.what]) for bound in case.bounds)
     return {
         "title": case.title,
         "rounds": rounds,
         "bounds": [asdict(bound) for bound in case.bounds],
         "seen": seen,
-        "rates_per_second": at.rates,
-        "library_calls": len(at.writes) + len(at.failed),
-        "library_failed": len(at.failed),
-        "failures": sorted(set(at.failed))[:5],
+        "rates_per_second": bench.rates,
+        "library_calls": len(bench.writes) + len(bench.failed),
+        "library_failed": len(bench.failed),
+        "failures": sorted(set(bench.failed))[:5],
         "met": met,
     }
 
@@ -248,7 +248,7 @@ def spread_ms(values: Sequence[float]) -> dict[str, float]:
     return {
         "count": len(ordered),
         "median_ms": round(statistics.median(ordered), 1),
-        **{name: round(ordered[min(len(ordered) - 1, int(len(ordered) * at))], 1) for name, at in ranks.items()},
+        **{name: round(ordered[min(len(ordered) - 1, int(len(ordered) * rank))], 1) for name, rank in ranks.items()},
         "max_ms": round(ordered[-1], 1),
     }  # fmt: skip
 

@@ -10,12 +10,12 @@ from collections.abc import AsyncIterator, Coroutine, Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from scripts.tools.chaos.faults.fault_context import Struck
-from scripts.tools.chaos.people import Call
+from scripts.tools.chaos.faults.nemesis import InjectedFault
+from scripts.tools.chaos.workload import Call
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 
 
-class Sight(NamedTuple):
+class RoleSample(NamedTuple):
     """The role and term that a node reported at one moment."""
 
     moment: float
@@ -32,15 +32,15 @@ class Timeline:
     began: float
     ended: float
     calls: list[Call]
-    struck: list[Struck]
-    sights: list[Sight]
+    faults: list[InjectedFault]
+    role_samples: list[RoleSample]
 
 
-async def poll_roles(cluster: ProcessCluster, nodes: Iterable[NodeProcess]) -> list[Sight]:
+async def poll_roles(cluster: ProcessCluster, nodes: Iterable[NodeProcess]) -> list[RoleSample]:
     """Return the role and term of each of these nodes that responds."""
     statuses = await cluster.statuses(nodes)
     now = time.monotonic()
-    return [Sight(now, node_id, status.role, status.term) for node_id, status in statuses.items()]
+    return [RoleSample(now, node_id, status.role, status.term) for node_id, status in statuses.items()]
 
 
 def freeze_history() -> None:

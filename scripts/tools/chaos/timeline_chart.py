@@ -26,14 +26,14 @@ from matplotlib.patches import Patch
 from matplotlib.ticker import MultipleLocator, NullFormatter
 
 from scripts.tools.chaos import service
-from scripts.tools.chaos.faults import Struck
-from scripts.tools.chaos.faults.fault_context import ABUSES
+from scripts.tools.chaos.faults import InjectedFault
+from scripts.tools.chaos.faults.nemesis import ABUSES
 from scripts.tools.chaos.requirements.table import HEADS, P99_MS, PASSED, Row
-from scripts.tools.chaos.timeline import Sight, Timeline
+from scripts.tools.chaos.timeline import RoleSample, Timeline
 from scripts.tools.chaos.verdict import Verdict
 
 if TYPE_CHECKING:
-    from scripts.tools.chaos.storm import Outcome
+    from scripts.tools.chaos.runner import Outcome
 
 INK, QUIET, LINE, GOOD, BAD = "#1d2733", "#6b7785", "#dfe4ea", "#2f7d4f", "#c0392b"
 ANSWERED, MEDIAN, SLOW = "#7fa8d1", "#1d2733", "#e08e45"
@@ -64,7 +64,7 @@ def draw(path: Path, outcome: Outcome) -> None:
     figures = outcome.figures
     timeline = outcome.timeline
     subtitle = (
-        f"{plan.seconds / 60:.3g} min, {plan.members} nodes, {len(timeline.struck)} faults, {figures['requests']:,} requests of "
+        f"{plan.seconds / 60:.3g} min, {plan.members} nodes, {len(timeline.faults)} faults, {figures['requests']:,} requests of "
         f"{plan.people} clients, {figures['asked_per_second']:.0f} a second · {outcome.verdict.checked['operations']:,} operations and "
         f"{figures['events']:,} events checked · seed {plan.seed}"
     )
@@ -108,8 +108,8 @@ def _chart(path: Path, timeline: Timeline, verdict: Verdict, subtitle: str) -> I
         latency = figure.add_subplot(grid[1, :], sharex=rate)
         _draw_calls(rate, latency, timeline)
         _draw_members(figure.add_subplot(grid[2, :], sharex=rate), timeline, timeline.nodes)
-        if len(timeline.struck) <= NAMED_FAULTS:
-            for axis, fault in itertools.product((rate, latency), timeline.struck):
+        if len(timeline.faults) <= NAMED_FAULTS:
+            for axis, fault in itertools.product((rate, latency), timeline.faults):
                 axis.axvspan(*_span(timeline, fault), color=BAD, alpha=0.06, lw=0)
         rate.set_xlim(0, timeline.ended - timeline.began)
         yield figure, grid
@@ -117,7 +117,7 @@ def _chart(path: Path, timeline: Timeline, verdict: Verdict, subtitle: str) -> I
         plt.close(figure)
 
 
-def _span(timeline: Timeline, fault: Struck) -> tuple[float, float]:
+def _span(timeline: Timeline, fault: InjectedFault) -> tuple[float, float]:
     end = fault.ended or timeline.ended
     return fault.began - timeline.began, max(end, fault.began + 0.2) - timeline.began
 
@@ -161,7 +161,7 @@ def _draw_calls(rate: Any, latency: Any, timeline: Timeline) -> None:
 
 def _lanes(timeline: Timeline, member: str) -> list[tuple[float, float, int, bool]]:
     """Merge a member's status samples into spans of (start, duration, term, whether it was the leader)."""
-    seen: list[Sight] = [sight for sight in timeline.sights if sight.member == member]
+    seen: list[RoleSample] = [sample for sample in timeline.role_samples if sample.member == member]
     lanes: list[tuple[float, float, int, bool]] = []
     for before, after in itertools.pairwise(seen):
         if after.moment - before.moment >= SILENCE_SECONDS:
@@ -176,14 +176,14 @@ def _lanes(timeline: Timeline, member: str) -> list[tuple[float, float, int, boo
 
 
 def _draw_members(life: Any, timeline: Timeline, members: Sequence[str]) -> None:
-    named = len(timeline.struck) <= NAMED_FAULTS
+    named = len(timeline.faults) <= NAMED_FAULTS
     for row, member in enumerate(members):
         for left, width, term, leads in _lanes(timeline, member):
             colour = TERM_COLOURS[term % len(TERM_COLOURS)]
             life.broken_barh([(left, width)], (row - 0.02, 0.34), color=colour, lw=0)
             if leads:
                 life.broken_barh([(left, width)], (row + 0.08, 0.14), color=INK, lw=0)
-        suffered = [fault for fault in timeline.struck if member in fault.members]
+        suffered = [fault for fault in timeline.faults if member in fault.members]
         free_from = [-math.inf, -math.inf]
         for fault in suffered:
             left, right = _span(timeline, fault)
@@ -194,7 +194,7 @@ def _draw_members(life: Any, timeline: Timeline, members: Sequence[str]) -> None
                 life.text(left, row - 0.2 - 0.17 * level, fault.kind, fontsize=7.5, color=_colour(fault.kind))
     _draw_outside(life, timeline, len(members), named)
     names = list(members)
-    if any(not fault.members for fault in timeline.struck):
+    if any(not fault.members for fault in timeline.faults):
         names.append("clients")
     life.set_yticks([row + 0.15 for row in range(len(names))], names, fontsize=11, color=INK)
     life.set_ylim(len(names) - 0.5, -0.6)
@@ -206,7 +206,7 @@ def _draw_members(life: Any, timeline: Timeline, members: Sequence[str]) -> None
     life.xaxis.set_major_formatter(lambda value, _: f"{int(value) // 60}:{int(value) % 60:02}")
     legend: list[Any] = [Line2D([], [], color=INK, lw=4, label="leader")]
     labels = {colour: label for label, (colour, _) in FAULT_COLOURS.items()} | {OTHER_FAULTS: "other fault"}
-    used = {_colour(fault.kind) for fault in timeline.struck}
+    used = {_colour(fault.kind) for fault in timeline.faults}
     legend += [Patch(color=colour, label=label) for colour, label in labels.items() if colour in used]
     life.legend(
         handles=legend, loc="lower right", bbox_to_anchor=(1, 0.99), ncols=6, fontsize=8.5, handlelength=1.2
@@ -216,7 +216,7 @@ def _draw_members(life: Any, timeline: Timeline, members: Sequence[str]) -> None
 def _draw_outside(life: Any, timeline: Timeline, row: int, named: bool) -> None:
     """Draw the faults that target no member, such as a crash of the webhook receiver."""
     label_offsets = itertools.cycle((0.06, 0.38, -0.11))  # Neighbouring labels must not overlap.
-    for fault in timeline.struck:
+    for fault in timeline.faults:
         if not fault.members:
             left, right = _span(timeline, fault)
             life.broken_barh([(left, right - left)], (row + 0.1, 0.11), color=_colour(fault.kind), lw=0)
@@ -241,7 +241,7 @@ def _draw_recoveries(axis: Any, timeline: Timeline) -> None:
         ("transfer", service.HANDED_OVER),
     )
     for row, (name, kinds) in enumerate(rows):
-        values = sorted(value * 1e3 for value in service.recoveries(timeline.calls, timeline.struck, kinds))
+        values = sorted(value * 1e3 for value in service.recoveries(timeline.calls, timeline.faults, kinds))
         spots = [row + ((number * 0.618) % 1 - 0.5) * 0.45 for number in range(len(values))]
         axis.scatter(values, spots, s=22, color=ANSWERED, edgecolor=INK, lw=0.5, zorder=3)
         if values:

@@ -101,7 +101,7 @@ async def run(folder: Path, kills: int, bookings: int, report: Callable[[str], N
             committed = await _caught_up(admin, receiver, hook.id)
             cluster.assert_no_traceback()
     arrived = [json.loads(each.body) for each in receiver.received]
-    wrong = complaints(committed, arrived)
+    wrong = find_violations(committed, arrived)
     once = len({each["id"] for each in arrived})
     seconds = round(time.monotonic() - began, 1)
     return Verdict(kills, bookings, len(committed), once, len(arrived) - once, seconds, tuple(wrong))
@@ -151,7 +151,7 @@ async def _caught_up(admin: Client, receiver: Receiver, hook_id: str) -> dict[st
             await asyncio.sleep(0.5)
 
 
-def complaints(committed: dict[str, str], arrived: list[dict[str, str]]) -> list[str]:
+def find_violations(committed: dict[str, str], arrived: list[dict[str, str]]) -> list[str]:
     """Return the missing, uncommitted and out-of-order deliveries. Duplicates are allowed. `committed` maps event ids to subjects."""
     places = {event_id: tuple(map(int, event_id.split("."))) for event_id in committed}
     found = [f"never received {event_id}" for event_id in committed.keys() - {each["id"] for each in arrived}]

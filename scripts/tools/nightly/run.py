@@ -167,7 +167,7 @@ def _chaos(part: Part, given: Time) -> None:
     ]
     # The chaos run stops on its own, but can overrun on a busy machine, so the timeout is generous.
     if _run(
-        part, Time(given.seed, 3 * given.seconds + 300, given.folder), "scripts.tools.chaos.storm", *words
+        part, Time(given.seed, 3 * given.seconds + 300, given.folder), "scripts.tools.chaos.runner", *words
     ):
         part.findings.append(f"{part.summary} | report: {given.folder / 'chaos' / 'report.html'}")
 

@@ -23,7 +23,7 @@ YEARS_AHEAD = 9
 FAKE_CLOCK = {
     "NO_FAKE_STAT": "1",
     "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-    "FAKETIME_FORCE_MONOTONIC_FIX": "0",  # See `scripts/tools/chaos/faults/stage.py`.
+    "FAKETIME_FORCE_MONOTONIC_FIX": "0",  # See `scripts/tools/chaos/faults/testbed.py`.
 }
 # libfaketime 0.9.10 shifts the deadline of clock_nanosleep, so Python's time.sleep fails. This .pth line makes it use select.
 SLEEP_BY_SELECT = "import select, time; time.sleep = lambda seconds, wait=select.select: wait([], [], [], seconds) and None\n"

@@ -24,14 +24,14 @@ from scripts.tools.chaos.faults import (
     provider,
     wires,
 )
-from scripts.tools.chaos.faults.fault_context import ABUSES, HEAVY, Field, Struck
-from scripts.tools.chaos.faults.stage import (
-    Stage,
+from scripts.tools.chaos.faults.nemesis import ABUSES, HEAVY, InjectedFault, Nemesis
+from scripts.tools.chaos.faults.testbed import (
+    Testbed,
     missing_clocks,
     missing_disks,
     missing_files,
     missing_tracing,
-    staged,
+    prepared_testbed,
 )
 from scripts.tools.servers.names import missing as missing_names
 
@@ -39,21 +39,21 @@ __all__ = [
     "FAULTS",
     "GROUPS",
     "ONE_MEMBER",
-    "Field",
-    "Kind",
-    "Struck",
+    "FaultKind",
+    "InjectedFault",
+    "Nemesis",
     "named",
-    "stage_for",
+    "testbed_for",
     "unsuited",
     "unsupported",
 ]
 
 
 @dataclass(frozen=True)
-class Kind:
+class FaultKind:
     """A kind of fault: the coroutine that injects it, and its constraints."""
 
-    strike: Callable[[Field, float], Awaitable[None]]  # Injects the fault for the given number of seconds.
+    inject: Callable[[Nemesis, float], Awaitable[None]]  # Injects the fault for the given number of seconds.
     event: str  # The sentence that announces the fault; "{}" stands for its members.
     one_member: bool = True  # Whether the fault affects at most one member at a time.
     beside: bool = True  # Whether the fault may start while another fault is active.
@@ -63,16 +63,16 @@ class Kind:
     archive: bool = False  # Whether the fault needs bookings to be archived during the run.
 
 
-FAULTS: dict[str, Kind] = {
-    "kill": Kind(processes.kill, "{} is killed"),
-    "kill-leader": Kind(processes.kill_leader, "{} is killed"),
-    "kill-majority": Kind(processes.kill_majority, "{} are killed", one_member=False, beside=False),
-    "kill-all": Kind(processes.kill_all, "all nodes are killed", one_member=False, beside=False),
-    "pause": Kind(processes.pause, "{} is frozen"),
-    "rolling": Kind(processes.rolling, "{} is stopped and restarted", beside=False),
-    "transfer": Kind(processes.transfer, "{} is stopped and restarted", beside=False),
-    "away": Kind(absence.away, "{} is killed, and misses a long backlog", beside=False),
-    "dead-name": Kind(
+FAULTS: dict[str, FaultKind] = {
+    "kill": FaultKind(processes.kill, "{} is killed"),
+    "kill-leader": FaultKind(processes.kill_leader, "{} is killed"),
+    "kill-majority": FaultKind(processes.kill_majority, "{} are killed", one_member=False, beside=False),
+    "kill-all": FaultKind(processes.kill_all, "all nodes are killed", one_member=False, beside=False),
+    "pause": FaultKind(processes.pause, "{} is frozen"),
+    "rolling": FaultKind(processes.rolling, "{} is stopped and restarted", beside=False),
+    "transfer": FaultKind(processes.transfer, "{} is stopped and restarted", beside=False),
+    "away": FaultKind(absence.away, "{} is killed, and misses a long backlog", beside=False),
+    "dead-name": FaultKind(
         hosts.dead_name,
         "{} is killed, and look-ups of its name time out",
         beside=False,
@@ -80,85 +80,87 @@ FAULTS: dict[str, Kind] = {
         missing=missing_names,
         network="proxies",
     ),
-    "stalled-log": Kind(hosts.stalled_log, "nobody reads the log of {}", beside=False, exclusive=True),
-    "isolate": Kind(wires.isolate, "{} is cut off from the other nodes"),
-    "halves": Kind(wires.halves, "a partition separates {} from the majority"),
-    "bridge": Kind(
+    "stalled-log": FaultKind(hosts.stalled_log, "nobody reads the log of {}", beside=False, exclusive=True),
+    "isolate": FaultKind(wires.isolate, "{} is cut off from the other nodes"),
+    "halves": FaultKind(wires.halves, "a partition separates {} from the majority"),
+    "bridge": FaultKind(
         wires.bridge,
         "a partition divides {}; one node still reaches both sides",
         one_member=False,
         beside=False,
     ),
-    "one-way": Kind(wires.one_way, "{} is cut off in one direction"),
-    "delay": Kind(wires.delay, "the messages of {} are delayed", network="proxies"),
-    "loss": Kind(wires.loss, "{} loses packets", network="namespaces"),
-    "throttle": Kind(wires.throttle, "the links of {} are slow"),
-    "reconnect": Kind(wires.break_connections, "the links of {} are reset repeatedly"),
-    "drop-clients": Kind(wires.drop_clients, "the clients of {} lose their connections"),
-    "streams": Kind(
+    "one-way": FaultKind(wires.one_way, "{} is cut off in one direction"),
+    "delay": FaultKind(wires.delay, "the messages of {} are delayed", network="proxies"),
+    "loss": FaultKind(wires.loss, "{} loses packets", network="namespaces"),
+    "throttle": FaultKind(wires.throttle, "the links of {} are slow"),
+    "reconnect": FaultKind(wires.break_connections, "the links of {} are reset repeatedly"),
+    "drop-clients": FaultKind(wires.drop_clients, "the clients of {} lose their connections"),
+    "streams": FaultKind(
         event_consumers.streams,
         "a crowd opens event streams on {}",
         missing=event_consumers.missing_descriptors,
     ),
-    "receiver": Kind(event_consumers.receiver, "the webhook receiver is killed"),
-    "provider": Kind(provider.misbehave, "the identity provider fails", beside=False, network="proxies"),
-    "replace": Kind(operators.replace, "{} loses its disk, and is replaced", beside=False),
-    "disks-lost": Kind(
+    "receiver": FaultKind(event_consumers.receiver, "the webhook receiver is killed"),
+    "provider": FaultKind(provider.misbehave, "the identity provider fails", beside=False, network="proxies"),
+    "replace": FaultKind(operators.replace, "{} loses its disk, and is replaced", beside=False),
+    "disks-lost": FaultKind(
         lost_disks.lose_majority,
         "all nodes are killed, and a majority restarts with empty disks",
         one_member=False,
         beside=False,
     ),
-    "hand-over": Kind(operators.hand_over, "{} is told to transfer leadership"),
-    "skew": Kind(clocks.skew, "the clock of {} is wrong", missing=missing_clocks),
-    "disk-full": Kind(disks.full, "the disk of {} fills up", missing=missing_disks),
-    "disks-full": Kind(
+    "hand-over": FaultKind(operators.hand_over, "{} is told to transfer leadership"),
+    "skew": FaultKind(clocks.skew, "the clock of {} is wrong", missing=missing_clocks),
+    "disk-full": FaultKind(disks.full, "the disk of {} fills up", missing=missing_disks),
+    "disks-full": FaultKind(
         disks.all_nearly_full,
         "all disks are nearly full",
         one_member=False,
         beside=False,
         missing=missing_disks,
     ),
-    "disk-error": Kind(disks.error, "the disk of {} returns errors", missing=missing_tracing),
-    "disk-slow": Kind(disks.slow, "the disk of {} is slow", missing=missing_tracing),
-    "disk-hang": Kind(disks.hang, "the disk of {} hangs", beside=False, missing=missing_tracing),
-    "torn-tail": Kind(damage.torn_tail, "{} is killed in the middle of a write"),
-    "damaged-journal": Kind(damage.damaged_journal, "{} is killed, and its journal is damaged", beside=False),
-    "damaged-snapshot": Kind(
+    "disk-error": FaultKind(disks.error, "the disk of {} returns errors", missing=missing_tracing),
+    "disk-slow": FaultKind(disks.slow, "the disk of {} is slow", missing=missing_tracing),
+    "disk-hang": FaultKind(disks.hang, "the disk of {} hangs", beside=False, missing=missing_tracing),
+    "torn-tail": FaultKind(damage.torn_tail, "{} is killed in the middle of a write"),
+    "damaged-journal": FaultKind(
+        damage.damaged_journal, "{} is killed, and its journal is damaged", beside=False
+    ),
+    "damaged-snapshot": FaultKind(
         damage.damaged_snapshot, "{} is killed, and its snapshot is damaged", beside=False
     ),
-    "damaged-archive": Kind(
+    "damaged-archive": FaultKind(
         archive.damaged_archive, "{} is killed, and its archive is damaged", beside=False, archive=True
     ),
-    "damaged-index": Kind(
+    "damaged-index": FaultKind(
         archive.damaged_index, "{} is killed, and its archive's index is damaged", beside=False, archive=True
     ),
-    "connections": Kind(
+    "connections": FaultKind(
         descriptors.connections, "{} gets more connections than it can hold", missing=missing_files
     ),
-    "no-descriptors": Kind(
+    "no-descriptors": FaultKind(
         descriptors.no_descriptors, "{} can open no file or connection", missing=missing_files
     ),
-    "log-in-burst": Kind(
+    "log-in-burst": FaultKind(
         abuse.log_in_burst, "a stranger guesses passwords in bursts", beside=False, network="proxies"
     ),
-    "hash-flood": Kind(
+    "hash-flood": FaultKind(
         abuse.hash_flood, "one address floods {} with passwords to hash", beside=False, network="proxies"
     ),
-    "key-flood": Kind(
+    "key-flood": FaultKind(
         abuse.key_flood, "a few accounts use up their idempotency keys", beside=False, network="proxies"
     ),
-    "read-flood": Kind(
+    "read-flood": FaultKind(
         abuse.read_flood, "one caller floods {} with expensive reads", beside=False, network="proxies"
     ),
-    "read-crowd": Kind(
+    "read-crowd": FaultKind(
         abuse.read_crowd, "a crowd sends expensive reads to {}", beside=False, network="proxies"
     ),
-    "slow-readers": Kind(
+    "slow-readers": FaultKind(
         abuse.slow_readers, "clients of {} never read their responses", beside=False, network="proxies"
     ),
-    "heavy-member": Kind(heavy.member, "a member books and cancels long series", beside=False),
-    "heavy-administrator": Kind(
+    "heavy-member": FaultKind(heavy.member, "a member books and cancels long series", beside=False),
+    "heavy-administrator": FaultKind(
         heavy.administrator, "an administrator closes and reopens a busy week", beside=False
     ),
 }
@@ -206,10 +208,12 @@ def unsupported(names: Iterable[str]) -> dict[str, str]:
     return {name: reason for name in names if (reason := FAULTS[name].missing())}
 
 
-def stage_for(folder: Path, members: list[str], kinds: Iterable[Kind]) -> AbstractContextManager[Stage]:
+def testbed_for(
+    folder: Path, members: list[str], kinds: Iterable[FaultKind]
+) -> AbstractContextManager[Testbed]:
     """Return a context manager that sets up the fake clocks, small disks, descriptor limits and host names that these faults need."""
     needs = {kind.missing for kind in kinds}
-    return staged(
+    return prepared_testbed(
         folder,
         members,
         clocks=missing_clocks in needs,

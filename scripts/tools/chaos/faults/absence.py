@@ -22,8 +22,8 @@ from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.node.storage.data_directory import DiskIdentity
 from deskraft.node.storage.wal import SEGMENT_BYTES
 from deskraft.node.transport.mesh import Mesh, parse_address
-from scripts.tools.chaos.faults.fault_context import Field, Return, again
-from scripts.tools.chaos.faults.stage import FaultSetupError
+from scripts.tools.chaos.faults.nemesis import CatchUp, Nemesis, ensure_running
+from scripts.tools.chaos.faults.testbed import FaultSetupError
 from scripts.tools.cluster.cluster import NodeProcess
 
 BACKLOG_BYTES = 100 << 20
@@ -35,30 +35,32 @@ WRITTEN_SECONDS = 120.0
 POLL_SECONDS = 0.1
 
 
-async def away(at: Field, seconds: float) -> None:
+async def away(nemesis: Nemesis, seconds: float) -> None:
     """Kill a follower, write 100 MiB of log without it, restart it, and require it to catch up within CAUGHT_UP_SECONDS."""
-    node = at.victim(leader=False)
-    with at.striking("away", node.id) as struck:
+    node = nemesis.victim(leader=False)
+    with nemesis.injecting("away", node.id) as injected:
         node.kill()
         try:
             secret = Keyring.load(node.data_dir.parent.parent / "secret")
-            others = {other.id: other.raft for other in at.cluster if other is not node}
-            await write_backlog(node.id, node.data_dir, secret, others, lambda: at.leader)
+            others = {other.id: other.raft for other in nemesis.cluster if other is not node}
+            await write_backlog(node.id, node.data_dir, secret, others, lambda: nemesis.leader)
             quiet_at = time.monotonic()
             await asyncio.sleep(max(seconds, 3.0))
             started_at = time.monotonic()
             node.start()
-            await _caught_up(at, node)
-            at.returns.append(Return(node.id, quiet_at, started_at, time.monotonic()))
+            await _caught_up(nemesis, node)
+            nemesis.catch_ups.append(CatchUp(node.id, quiet_at, started_at, time.monotonic()))
         finally:
-            await again(at, [node])
-    took = at.returns[-1].caught_up_at - started_at
+            await ensure_running(nemesis, [node])
+    took = nemesis.catch_ups[-1].caught_up_at - started_at
     if took <= CAUGHT_UP_SECONDS:
         return
-    if at.struck[-1] is struck:
-        at.verdict.timing.append(f"{node.id} took {took:.0f} s to catch up with {BACKLOG_BYTES >> 20} MiB")
+    if nemesis.faults[-1] is injected:
+        nemesis.verdict.timing.append(
+            f"{node.id} took {took:.0f} s to catch up with {BACKLOG_BYTES >> 20} MiB"
+        )
     else:
-        at.verdict.not_judged.append(f"a catch-up of {took:.0f} s during another fault")
+        nemesis.verdict.not_judged.append(f"a catch-up of {took:.0f} s during another fault")
 
 
 async def write_backlog(
@@ -114,12 +116,12 @@ def _filled_bytes(data_dir: Path) -> int:
     return SEGMENT_BYTES * max(int(path.stem.partition("-")[2]) for path in data_dir.glob("journal-*.seg"))
 
 
-async def _caught_up(at: Field, node: NodeProcess) -> None:
+async def _caught_up(nemesis: Nemesis, node: NodeProcess) -> None:
     """Wait until the node has applied everything that the other members had applied just before. Raises TimeoutError."""
     give_up_at = time.monotonic() + 4 * CAUGHT_UP_SECONDS
     while time.monotonic() < give_up_at:
-        others = await at.cluster.statuses([other for other in at.cluster if other is not node])
-        own = await at.cluster.status(node)
+        others = await nemesis.cluster.statuses([other for other in nemesis.cluster if other is not node])
+        own = await nemesis.cluster.status(node)
         if (
             own is not None
             and others

@@ -22,8 +22,8 @@ import aiohttp
 from deskraft.api.auth.login_throttle import UNCOUNTED
 from deskraft.statemachine.accounts.login_throttle.rules import TERMS
 from scripts.tools.chaos.faults import heavy
-from scripts.tools.chaos.faults.fault_context import Field
-from scripts.tools.chaos.faults.stage import FaultSetupError
+from scripts.tools.chaos.faults.nemesis import Nemesis
+from scripts.tools.chaos.faults.testbed import FaultSetupError
 from scripts.tools.cluster import heavy_writes
 from scripts.tools.cluster.cluster import NodeProcess
 from scripts.tools.cluster.raw import PASSWORD
@@ -79,12 +79,12 @@ def _require_any(statuses: Counter[int], *expected: int) -> None:
         raise FaultSetupError(f"its requests got only these statuses: {sorted(statuses)}")
 
 
-async def log_in_burst(at: Field, seconds: float) -> None:
+async def log_in_burst(nemesis: Nemesis, seconds: float) -> None:
     """Send repeated bursts of password guesses for one login to all nodes. Only a few of the passwords may be verified."""
-    nodes = list(at.cluster)
-    login = f"guessed-{at.rng.getrandbits(40):x}"
+    nodes = list(nemesis.cluster)
+    login = f"guessed-{nemesis.rng.getrandbits(40):x}"
     statuses = Counter[int]()
-    with at.striking("log-in-burst", down=False):
+    with nemesis.injecting("log-in-burst", down=False):
         async with _anonymous_client("127.66.1.1") as send:
             until = time.monotonic() + max(seconds, BURST_SECONDS)
             while time.monotonic() < until:
@@ -102,43 +102,45 @@ async def log_in_burst(at: Field, seconds: float) -> None:
                 await asyncio.sleep(0.2)
     _require_any(statuses, 401, 429)
     if statuses[401] > MOST_GUESSES_OF_LOG + MOST_GUESSES_OF_NODE * len(nodes):
-        at.verdict.behaviour.append(f"log-in-burst: {statuses[401]} passwords of one login were verified")
+        nemesis.verdict.behaviour.append(
+            f"log-in-burst: {statuses[401]} passwords of one login were verified"
+        )
 
 
-async def hash_flood(at: Field, seconds: float) -> None:
+async def hash_flood(nemesis: Nemesis, seconds: float) -> None:
     """From one address, overload a node's password hasher with logins and registrations under random names."""
-    node = at.victim()
+    node = nemesis.victim()
     statuses = Counter[int]()
 
     async def request(send: Callable[..., Awaitable[tuple[int, Any]]], until: float) -> None:
         while time.monotonic() < until:
-            login = f"nobody-{at.rng.getrandbits(40):x}"
-            path = at.rng.choice((LOG_IN, REGISTER))
+            login = f"nobody-{nemesis.rng.getrandbits(40):x}"
+            path = nemesis.rng.choice((LOG_IN, REGISTER))
             # The password is too weak, so registration fails.
             status, _ = await send(node, path, {"login": login, "password": login + "1"})
             statuses[status] += 1
             await asyncio.sleep(0.0 if status in (401, 422) else 0.1)
 
-    with at.striking("hash-flood", node.id, down=False):
+    with nemesis.injecting("hash-flood", node.id, down=False):
         async with _anonymous_client("127.66.2.1") as send:
             until = time.monotonic() + seconds
             await asyncio.gather(*(request(send, until) for _ in range(HASHES_AT_ONCE)))
     _require_any(statuses, 401, 429)
 
 
-async def key_flood(at: Field, seconds: float) -> None:
+async def key_flood(nemesis: Nemesis, seconds: float) -> None:
     """Make a few accounts write with ever new idempotency keys, up to the cluster's limit.
 
     Runs with this fault lower that limit (`scripts.tools.chaos.reduced_limits`).
     """
-    nodes = list(at.cluster)
+    nodes = list(nemesis.cluster)
     statuses = Counter[int]()
 
     async def fill(send: Callable[..., Awaitable[tuple[int, Any]]], login: str, until: float) -> None:
         credentials = {"login": login, "password": PASSWORD}
         token = ""
         while not token and time.monotonic() < until:
-            node = at.rng.choice(nodes)
+            node = nemesis.rng.choice(nodes)
             await send(node, REGISTER, credentials, Idempotency_Key=login)
             status, response = await send(node, LOG_IN, credentials)
             token = response["access_token"] if status == 200 else ""
@@ -147,8 +149,8 @@ async def key_flood(at: Field, seconds: float) -> None:
             nonlocal until
             while time.monotonic() < until:
                 status, _ = await send(
-                    at.rng.choice(nodes), NOTIFICATIONS, {"address": None, "language": "en"}, method="PUT",
-                    Idempotency_Key=f"{at.rng.getrandbits(64):x}", Authorization=f"Bearer {token}",
+                    nemesis.rng.choice(nodes), NOTIFICATIONS, {"address": None, "language": "en"}, method="PUT",
+                    Idempotency_Key=f"{nemesis.rng.getrandbits(64):x}", Authorization=f"Bearer {token}",
                 )  # fmt: skip
                 statuses[status] += 1
                 if status == 429:
@@ -157,39 +159,39 @@ async def key_flood(at: Field, seconds: float) -> None:
 
         await asyncio.gather(*(write() for _ in range(FILLING_AT_ONCE)))
 
-    with at.striking("key-flood", down=False):
+    with nemesis.injecting("key-flood", down=False):
         async with _anonymous_client("127.66.3.1") as send:
             until = time.monotonic() + FILL_SECONDS
             await asyncio.gather(*(fill(send, f"filler-{number}", until) for number in range(FILLERS)))
     _require_any(statuses, 200, 429)
 
 
-async def read_flood(at: Field, seconds: float) -> None:
+async def read_flood(nemesis: Nemesis, seconds: float) -> None:
     """As one user or one anonymous address, keep many expensive reads in flight on one member.
 
     HEAD runs the handler of GET, and keeps the large bodies out of the proxies, which also carry the ordinary requests.
     """
-    node = at.victim()
+    node = nemesis.victim()
     space = f"/api/v1/spaces/{heavy_writes.SPACE}"
-    credentials = {"login": f"reader-{at.rng.getrandbits(40):x}", "password": PASSWORD}
+    credentials = {"login": f"reader-{nemesis.rng.getrandbits(40):x}", "password": PASSWORD}
     headers: dict[str, str] = {}
     statuses = Counter[int]()
 
     async def read(send: Callable[..., Awaitable[tuple[int, Any]]], until: float) -> None:
         while time.monotonic() < until:
-            day = heavy_writes.day_after(at.rng.randrange(UNCACHED_DAYS))
-            path = at.rng.choice((f"{space}/availability?date={day}", f"{space}/now"))
+            day = heavy_writes.day_after(nemesis.rng.randrange(UNCACHED_DAYS))
+            path = nemesis.rng.choice((f"{space}/availability?date={day}", f"{space}/now"))
             status, _ = await send(node, path, None, method="HEAD", **headers)
             statuses[status] += 1
             if status == 200:
-                at.heavy_requests[f"HEAD {path.partition('?')[0]}"] += 1
+                nemesis.heavy_requests[f"HEAD {path.partition('?')[0]}"] += 1
             else:
                 await asyncio.sleep(0.1)
 
-    with at.striking("read-flood", node.id, down=False):
-        await heavy.make_space(at)
+    with nemesis.injecting("read-flood", node.id, down=False):
+        await heavy.make_space(nemesis)
         async with _anonymous_client("127.66.5.1") as send:
-            if at.rng.random() < 0.5:
+            if nemesis.rng.random() < 0.5:
                 await send(node, REGISTER, credentials)
                 status, response = await send(node, LOG_IN, credentials)
                 if status != 200:
@@ -200,9 +202,9 @@ async def read_flood(at: Field, seconds: float) -> None:
     _require_any(statuses, 200)
 
 
-async def read_crowd(at: Field, seconds: float) -> None:
+async def read_crowd(nemesis: Nemesis, seconds: float) -> None:
     """From many anonymous addresses, keep one member busy with expensive reads."""
-    node = at.victim()
+    node = nemesis.victim()
     path = f"/api/v1/spaces/{heavy_writes.SPACE}/now"
     statuses = Counter[int]()
 
@@ -211,12 +213,12 @@ async def read_crowd(at: Field, seconds: float) -> None:
             status, _ = await send(node, path, None, method="HEAD")
             statuses[status] += 1
             if status == 200:
-                at.heavy_requests[f"HEAD {path}"] += 1
+                nemesis.heavy_requests[f"HEAD {path}"] += 1
             else:
                 await asyncio.sleep(0.1)
 
-    with at.striking("read-crowd", node.id, down=False):
-        await heavy.make_space(at)
+    with nemesis.injecting("read-crowd", node.id, down=False):
+        await heavy.make_space(nemesis)
         async with AsyncExitStack() as stack:
             senders = [
                 await stack.enter_async_context(_anonymous_client(f"127.66.6.{1 + number}"))
@@ -227,14 +229,14 @@ async def read_crowd(at: Field, seconds: float) -> None:
     _require_any(statuses, 200)
 
 
-async def slow_readers(at: Field, _seconds: float) -> None:
+async def slow_readers(nemesis: Nemesis, _seconds: float) -> None:
     """Open many connections that request large responses and never read them. The member must disconnect them."""
-    node = at.victim()
+    node = nemesis.victim()
     host, _, port = node.api.rpartition(":")
     request = f"GET /openapi.json HTTP/1.1\r\nHost: {node.api}\r\n\r\n".encode() * UNREAD_REQUESTS
     held: list[socket.socket] = []
     loop = asyncio.get_running_loop()
-    with at.striking("slow-readers", node.id, down=False):
+    with nemesis.injecting("slow-readers", node.id, down=False):
         before = _files(node)
         try:
             for _ in range(SLOW_READERS):
@@ -252,7 +254,7 @@ async def slow_readers(at: Field, _seconds: float) -> None:
             if not await _until(lambda: _files(node) > most, COME_SECONDS):
                 raise FaultSetupError(f"{node.id} did not accept the connections")
             if not await _until(lambda: _files(node) <= most, CUT_SECONDS):
-                at.verdict.behaviour.append(
+                nemesis.verdict.behaviour.append(
                     f"slow-readers: {node.id} has not disconnected them in {CUT_SECONDS:.0f} s"
                 )
         finally:

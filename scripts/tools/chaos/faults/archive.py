@@ -13,7 +13,7 @@ import aiohttp
 from deskraft.node.archive.index import remove
 from deskraft.node.archive.indexer import INDEX_NAME
 from scripts.tools.chaos.faults.damage import flip
-from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Field, again
+from scripts.tools.chaos.faults.nemesis import READY_SECONDS, Nemesis, ensure_running
 from scripts.tools.chaos.faults.operators import request_snapshot
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 
@@ -59,39 +59,39 @@ def _content(path: Path) -> bytes | None:
     return path.read_bytes() if path.exists() else None
 
 
-async def damaged_archive(at: Field, _seconds: float) -> None:
+async def damaged_archive(nemesis: Nemesis, _seconds: float) -> None:
     """Damage an archive segment, which the member must fetch again from a peer. Do nothing if no segment exists yet."""
-    node = at.victim()
-    await request_snapshot(at, node)
+    node = nemesis.victim()
+    await request_snapshot(nemesis, node)
     files = sorted(node.data_dir.glob("archive-*.arc"))
-    if not (files and at.up(node.id)):
+    if not (files and nemesis.up(node.id)):
         return
-    with at.striking("damaged-archive", node.id):
+    with nemesis.injecting("damaged-archive", node.id):
         node.kill()
-        path = at.rng.choice(files)
-        done = damage_segment(path, at.rng)
+        path = nemesis.rng.choice(files)
+        done = damage_segment(path, nemesis.rng)
         # The background check would take minutes to reach an older segment, so force reindexing, which reads it at once.
         if path != files[-1]:
             remove(node.data_dir / INDEX_NAME)
         damaged = _content(path)
-        await _repairs(at, node, done, lambda: _content(path) != damaged)
+        await _repairs(nemesis, node, done, lambda: _content(path) != damaged)
 
 
-async def damaged_index(at: Field, _seconds: float) -> None:
+async def damaged_index(nemesis: Nemesis, _seconds: float) -> None:
     """Damage the archive index, which the member must rebuild. Do nothing if no index exists yet."""
-    node = at.victim()
+    node = nemesis.victim()
     path = node.data_dir / INDEX_NAME
     if not path.exists():
         return
-    with at.striking("damaged-index", node.id):
+    with nemesis.injecting("damaged-index", node.id):
         node.kill()
-        await _repairs(at, node, damage_index(path, at.rng), path.exists)
+        await _repairs(nemesis, node, damage_index(path, nemesis.rng), path.exists)
 
 
-async def _repairs(at: Field, node: NodeProcess, done: str, is_replaced: Callable[[], bool]) -> None:
+async def _repairs(nemesis: Nemesis, node: NodeProcess, done: str, is_replaced: Callable[[], bool]) -> None:
     async def is_repaired() -> bool:
-        seen = await archive_metrics(at.cluster, node)
+        seen = await archive_metrics(nemesis.cluster, node)
         return seen.get("damaged_segments") == 0 and seen["indexed_rows"] >= seen["rows"] and is_replaced()
 
-    await again(at, [node])
-    await at.cluster.wait_until(is_repaired, READY_SECONDS, f"{node.id} has not repaired it ({done})")
+    await ensure_running(nemesis, [node])
+    await nemesis.cluster.wait_until(is_repaired, READY_SECONDS, f"{node.id} has not repaired it ({done})")

@@ -11,28 +11,28 @@ import asyncio
 import math
 import time
 
-from scripts.tools.chaos.faults.fault_context import Field
+from scripts.tools.chaos.faults.nemesis import Nemesis
 
 LEAST_SECONDS, MOST_SECONDS = 1.0, 3 * 86_400.0
 
 
-def _amount(at: Field) -> float:
+def _amount(nemesis: Nemesis) -> float:
     """Return a random clock offset in seconds, ahead or behind, distributed log-uniformly from one second to three days."""
-    size = math.exp(at.rng.uniform(math.log(LEAST_SECONDS), math.log(MOST_SECONDS)))
-    return size if at.rng.random() < 0.5 else -size
+    size = math.exp(nemesis.rng.uniform(math.log(LEAST_SECONDS), math.log(MOST_SECONDS)))
+    return size if nemesis.rng.random() < 0.5 else -size
 
 
-async def skew(at: Field, seconds: float) -> None:
+async def skew(nemesis: Nemesis, seconds: float) -> None:
     """Offset a member's clock for `seconds`, either constantly or with repeated jumps, then jump it back to the correct time."""
-    if any(struck.kind == "skew" and not struck.ended for struck in at.struck):
+    if any(injected.kind == "skew" and not injected.ended for injected in nemesis.faults):
         return
-    node = at.victim()
+    node = nemesis.victim()
     until = time.monotonic() + seconds
-    jumps = at.rng.random() < 0.5
-    with at.striking("skew", node.id, down=False):
+    jumps = nemesis.rng.random() < 0.5
+    with nemesis.injecting("skew", node.id, down=False):
         try:
             while (left := until - time.monotonic()) > 0:
-                at.stage.set_clock(node.id, _amount(at))
-                await asyncio.sleep(min(left, at.rng.uniform(0.05, 0.7)) if jumps else left)
+                nemesis.testbed.set_clock(node.id, _amount(nemesis))
+                await asyncio.sleep(min(left, nemesis.rng.uniform(0.05, 0.7)) if jumps else left)
         finally:
-            at.stage.set_clock(node.id, 0.0)
+            nemesis.testbed.set_clock(node.id, 0.0)

@@ -18,9 +18,9 @@ from pathlib import Path
 
 from deskraft.node.storage.wal import SECTOR_BYTES, encode_frame, frame_size_bytes, scan_segment
 from scripts.tools.chaos.faults.fail_stops import check_end
-from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Field, again
+from scripts.tools.chaos.faults.nemesis import READY_SECONDS, Nemesis, ensure_running
 from scripts.tools.chaos.faults.operators import fetch_anew, request_snapshot
-from scripts.tools.chaos.faults.stage import FaultSetupError
+from scripts.tools.chaos.faults.testbed import FaultSetupError
 from scripts.tools.cluster.cluster import NodeProcess
 
 JOURNAL = re.compile(r"journal-\d+\.seg: (the frame at byte \d+ is damaged|\d+ bytes of \d+ are left of it)")
@@ -81,9 +81,9 @@ def damage_journal(folder: Path, rng: random.Random) -> str:
     begins = frames(path.read_bytes())
     way = rng.choice(("a bit of the last frame", "a bit of an older frame", "cut"))
     if way == "cut":
-        at = rng.randrange(begins[-2], begins[-1] + 1)  # The cut may fall exactly on a frame boundary.
-        os.truncate(path, at)
-        return f"{path.name} cut at byte {at}"
+        offset = rng.randrange(begins[-2], begins[-1] + 1)  # The cut may fall exactly on a frame boundary.
+        os.truncate(path, offset)
+        return f"{path.name} cut at byte {offset}"
     which = len(begins) - 2 if way == "a bit of the last frame" else rng.randrange(max(1, len(begins) - 2))
     offset = rng.randrange(begins[which], begins[which + 1])
     flip(path, offset, rng)
@@ -101,51 +101,53 @@ def damage_snapshot(folder: Path, rng: random.Random) -> str:
     return f"a bit of {path.name}, byte {offset}"
 
 
-async def torn_tail(at: Field, seconds: float) -> None:
+async def torn_tail(nemesis: Nemesis, seconds: float) -> None:
     """Simulate a crash during a journal write. The member must erase the torn frame, log that, and serve again."""
-    node = at.victim()
-    with at.striking("torn-tail", node.id) as struck:
+    node = nemesis.victim()
+    with nemesis.injecting("torn-tail", node.id) as injected:
         node.kill()
-        torn = tear(node.data_dir, at.rng)
+        torn = tear(node.data_dir, nemesis.rng)
         if not torn:
-            struck.kind = "kill"  # The report must not count a torn write that did not happen.
+            injected.kind = "kill"  # The report must not count a torn write that did not happen.
         await asyncio.sleep(min(seconds, 1.0))
-        await again(at, [node])
+        await ensure_running(nemesis, [node])
         if torn and not any(ERASED in line for line in node.last_run()):
-            at.verdict.behaviour.append(
+            nemesis.verdict.behaviour.append(
                 f"torn-tail: {node.id} does not say that it erased a torn write: {node.tail(8)}"
             )
 
 
-async def damaged_journal(at: Field, _seconds: float) -> None:
+async def damaged_journal(nemesis: Nemesis, _seconds: float) -> None:
     """Damage a synced journal frame. The member must refuse to start, and its disk is then replaced."""
-    node = at.victim()
-    with at.striking("damaged-journal", node.id):
+    node = nemesis.victim()
+    with nemesis.injecting("damaged-journal", node.id):
         node.kill()
-        done = damage_journal(node.data_dir, at.rng)
-        await _refused_and_fetched(at, node, f"damaged-journal ({done})", JOURNAL)
+        done = damage_journal(node.data_dir, nemesis.rng)
+        await _refused_and_fetched(nemesis, node, f"damaged-journal ({done})", JOURNAL)
 
 
-async def damaged_snapshot(at: Field, _seconds: float) -> None:
+async def damaged_snapshot(nemesis: Nemesis, _seconds: float) -> None:
     """Damage the newest snapshot. The member must refuse to start, and its disk is then replaced."""
-    node = at.victim()
-    with at.striking("damaged-snapshot", node.id):
-        await request_snapshot(at, node)
+    node = nemesis.victim()
+    with nemesis.injecting("damaged-snapshot", node.id):
+        await request_snapshot(nemesis, node)
         node.kill()
         if not list(node.data_dir.glob("snapshot-*.dsk")):
-            await again(at, [node])
+            await ensure_running(nemesis, [node])
             raise FaultSetupError(f"{node.id} wrote no snapshot")
-        done = damage_snapshot(node.data_dir, at.rng)
-        await _refused_and_fetched(at, node, f"damaged-snapshot ({done})", SNAPSHOT)
+        done = damage_snapshot(node.data_dir, nemesis.rng)
+        await _refused_and_fetched(nemesis, node, f"damaged-snapshot ({done})", SNAPSHOT)
 
 
-async def _refused_and_fetched(at: Field, node: NodeProcess, kind: str, expected: re.Pattern[str]) -> None:
+async def _refused_and_fetched(
+    nemesis: Nemesis, node: NodeProcess, kind: str, expected: re.Pattern[str]
+) -> None:
     node.start()
     try:
         await node.wait_for_exit(READY_SECONDS)
     except TimeoutError:
-        at.verdict.safety.append(f"{kind}: {node.id} runs over damaged files: {node.tail(8)}")
+        nemesis.verdict.safety.append(f"{kind}: {node.id} runs over damaged files: {node.tail(8)}")
         node.kill()
     else:
-        check_end(at, node, kind, expected)
-    await fetch_anew(at, node)
+        check_end(nemesis, node, kind, expected)
+    await fetch_anew(nemesis, node)

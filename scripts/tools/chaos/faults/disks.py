@@ -16,9 +16,9 @@ from pathlib import Path
 
 from deskraft.node.storage.disk_watch import SYNC_SECONDS
 from scripts.tools.chaos.faults.fail_stops import bring_back, check_end, watch_for_the_end
-from scripts.tools.chaos.faults.fault_context import Field, again
+from scripts.tools.chaos.faults.nemesis import Nemesis, ensure_running
 from scripts.tools.chaos.faults.operators import request_snapshot
-from scripts.tools.chaos.faults.stage import FOR_EVER, traced
+from scripts.tools.chaos.faults.testbed import FOR_EVER, traced
 
 FULL = re.compile(r"No space left on device")
 BROKEN = re.compile(r"the disk failed: Input/output error")
@@ -59,22 +59,22 @@ def fill(folder: Path, left_bytes: int) -> Path:
     return path
 
 
-async def full(at: Field, seconds: float) -> None:
+async def full(nemesis: Nemesis, seconds: float) -> None:
     """Fill a member's disk completely or almost completely, then request a snapshot. Sometimes also restart the member on the full disk."""
-    node = at.victim()
-    with at.striking("disk-full", node.id):
-        filler = await asyncio.to_thread(fill, at.stage.disks[node.id], at.rng.choice(LEFT_BYTES))
+    node = nemesis.victim()
+    with nemesis.injecting("disk-full", node.id):
+        filler = await asyncio.to_thread(fill, nemesis.testbed.disks[node.id], nemesis.rng.choice(LEFT_BYTES))
         try:
-            if at.rng.random() < 0.3:
+            if nemesis.rng.random() < 0.3:
                 node.kill()
                 node.start()
-            asking = asyncio.create_task(request_snapshot(at, node))
+            asking = asyncio.create_task(request_snapshot(nemesis, node))
             await watch_for_the_end(node, seconds)
             asking.cancel()
             await asyncio.gather(asking, return_exceptions=True)
         finally:
             filler.unlink()
-            await bring_back(at, node, "disk-full", FULL)
+            await bring_back(nemesis, node, "disk-full", FULL)
 
 
 def fill_but(folder: Path, left_bytes: int) -> Path:
@@ -89,7 +89,7 @@ def fill_but(folder: Path, left_bytes: int) -> Path:
     return path
 
 
-async def all_nearly_full(at: Field, seconds: float) -> None:
+async def all_nearly_full(nemesis: Nemesis, seconds: float) -> None:
     """Push every member's free disk space below the reserve, then free it again.
 
     Writes that grow the state are rejected meanwhile, other requests continue, and the members must recover on their own.
@@ -97,17 +97,19 @@ async def all_nearly_full(at: Field, seconds: float) -> None:
 
     async def until_all_report(low: bool) -> None:
         async def is_reported() -> bool:
-            statuses = await at.cluster.statuses()
+            statuses = await nemesis.cluster.statuses()
             words = [each.disk_low for status in statuses.values() for each in status.members]
-            return len(statuses) == len(at.stage.disks) and all(word == low for word in words)
+            return len(statuses) == len(nemesis.testbed.disks) and all(word == low for word in words)
 
         try:
-            await at.cluster.wait_until(is_reported, NOTICED_SECONDS, f"all disks low: {low}")
+            await nemesis.cluster.wait_until(is_reported, NOTICED_SECONDS, f"all disks low: {low}")
         except TimeoutError as error:
-            at.verdict.timing.append(f"disks-full: {error}")
+            nemesis.verdict.timing.append(f"disks-full: {error}")
 
-    with at.striking("disks-full", *at.stage.disks, down=False):
-        fillers = [await asyncio.to_thread(fill_but, each, NEARLY_BYTES) for each in at.stage.disks.values()]
+    with nemesis.injecting("disks-full", *nemesis.testbed.disks, down=False):
+        fillers = [
+            await asyncio.to_thread(fill_but, each, NEARLY_BYTES) for each in nemesis.testbed.disks.values()
+        ]
         try:
             await until_all_report(low=True)
             await asyncio.sleep(seconds)
@@ -117,42 +119,42 @@ async def all_nearly_full(at: Field, seconds: float) -> None:
         await until_all_report(low=False)
 
 
-async def error(at: Field, seconds: float) -> None:
+async def error(nemesis: Nemesis, seconds: float) -> None:
     """Make a member's writes or syncs fail with EIO: either all of them, or only the first, with later calls reporting success."""
-    node = at.victim()
-    calls = at.rng.choice((WRITES, WRITES, SYNCS))
-    once = ":when=1" if at.rng.random() < 0.5 else ""
-    with at.striking("disk-error", node.id):
+    node = nemesis.victim()
+    calls = nemesis.rng.choice((WRITES, WRITES, SYNCS))
+    once = ":when=1" if nemesis.rng.random() < 0.5 else ""
+    with nemesis.injecting("disk-error", node.id):
         try:
             async with traced(node.pid, calls, f"error=EIO{once}"):
-                asking = asyncio.create_task(request_snapshot(at, node))
+                asking = asyncio.create_task(request_snapshot(nemesis, node))
                 await watch_for_the_end(node, seconds)
                 asking.cancel()
                 await asyncio.gather(asking, return_exceptions=True)
         finally:
-            await bring_back(at, node, "disk-error", BROKEN)
+            await bring_back(nemesis, node, "disk-error", BROKEN)
 
 
-async def slow(at: Field, seconds: float) -> None:
+async def slow(nemesis: Nemesis, seconds: float) -> None:
     """Delay each of a member's writes and syncs by 10 to 300 ms."""
-    node = at.victim()
-    delay_us = int(at.rng.uniform(10e3, 300e3))
-    with at.striking("disk-slow", node.id, down=False):
+    node = nemesis.victim()
+    delay_us = int(nemesis.rng.uniform(10e3, 300e3))
+    with nemesis.injecting("disk-slow", node.id, down=False):
         async with traced(node.pid, f"{WRITES},{SYNCS}", f"delay_enter={delay_us}"):
             await asyncio.sleep(seconds)
 
 
-async def hang(at: Field, seconds: float) -> None:
+async def hang(nemesis: Nemesis, seconds: float) -> None:
     """Make a member's writes and syncs hang. Another member must soon lead, and the member must exit in time, on its own or after SIGTERM."""
-    node = at.victim()
-    terminated = at.rng.random() < 0.5
-    with at.striking("disk-hang", node.id):
+    node = nemesis.victim()
+    terminated = nemesis.rng.random() < 0.5
+    with nemesis.injecting("disk-hang", node.id):
         async with traced(node.pid, f"{WRITES},{SYNCS}", FOR_EVER):
             began = time.monotonic()
             try:
-                await at.cluster.wait_for_leader(not_=node)
+                await nemesis.cluster.wait_for_leader(not_=node)
                 if (waited := time.monotonic() - began) > REPLACED_SECONDS:
-                    at.verdict.timing.append(f"disk-hang: {node.id} was replaced after {waited:.1f} s")
+                    nemesis.verdict.timing.append(f"disk-hang: {node.id} was replaced after {waited:.1f} s")
                 if terminated:
                     await asyncio.sleep(min(seconds, SYNC_SECONDS / 2))
                     began = time.monotonic()
@@ -161,13 +163,13 @@ async def hang(at: Field, seconds: float) -> None:
                 if (waited := time.monotonic() - began) > (
                     STOP_SECONDS if terminated else SYNC_SECONDS + STOP_SECONDS
                 ):
-                    at.verdict.timing.append(f"disk-hang: {node.id} ended after {waited:.1f} s")
+                    nemesis.verdict.timing.append(f"disk-hang: {node.id} ended after {waited:.1f} s")
             except TimeoutError as error:
-                at.verdict.timing.append(f"disk-hang: {error}")
+                nemesis.verdict.timing.append(f"disk-hang: {error}")
                 terminated = True  # Kill the member below, after strace has detached.
         if terminated:
             node.kill()
         await node.wait_for_exit()
         if not terminated:
-            check_end(at, node, "disk-hang", SILENT)
-        await again(at, [node])
+            check_end(nemesis, node, "disk-hang", SILENT)
+        await ensure_running(nemesis, [node])

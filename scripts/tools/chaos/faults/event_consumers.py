@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import asyncio
 
-from scripts.tools.chaos.faults.fault_context import Field
-from scripts.tools.chaos.faults.stage import FaultSetupError
+from scripts.tools.chaos.faults.nemesis import Nemesis
+from scripts.tools.chaos.faults.testbed import FaultSetupError
 from scripts.tools.cluster.listeners import Listener, allow_descriptors, open_streams
 
 STREAMS = 2000
@@ -31,10 +31,10 @@ def missing_descriptors() -> str:
     return "" if allow_descriptors(DESCRIPTORS) else f"this process may not open {DESCRIPTORS} files"
 
 
-async def streams(at: Field, seconds: float) -> None:
+async def streams(nemesis: Nemesis, seconds: float) -> None:
     """Open thousands of event streams on one member at once, hold them for `seconds`, then abort them all together."""
-    node = at.victim()
-    with at.striking("streams", node.id, down=False):
+    node = nemesis.victim()
+    with nemesis.injecting("streams", node.id, down=False):
         opened = await open_streams(
             node.api,
             STREAMS,
@@ -43,7 +43,7 @@ async def streams(at: Field, seconds: float) -> None:
         )
         crowd = [one for one in opened if isinstance(one, Listener)]
         lines = {one for one in opened if isinstance(one, bytes) and one.startswith(b"HTTP")}
-        at.verdict.behaviour += [
+        nemesis.verdict.behaviour += [
             f"{node.id} answered {line.decode()} to a stream"
             for line in lines
             if not line.startswith(TURNED_AWAY)
@@ -62,21 +62,21 @@ async def streams(at: Field, seconds: float) -> None:
                 one.transport.abort()
     if not unfiltered:
         raise FaultSetupError(f"{node.id} opened none of the streams that are compared")
-    at.verdict.safety += complaints(node.id, heard)
+    nemesis.verdict.safety += find_violations(node.id, heard)
 
 
-async def receiver(at: Field, seconds: float) -> None:
+async def receiver(nemesis: Nemesis, seconds: float) -> None:
     """Kill the webhook receiver, then restart it with its existing file of deliveries."""
-    assert at.receiver is not None
-    with at.striking("receiver", down=False):
-        at.receiver.kill()
+    assert nemesis.receiver is not None
+    with nemesis.injecting("receiver", down=False):
+        nemesis.receiver.kill()
         try:
             await asyncio.sleep(seconds)
         finally:
-            at.receiver.start()
+            nemesis.receiver.start()
 
 
-def complaints(member: str, heard: list[list[tuple[int, int]]]) -> list[str]:
+def find_violations(member: str, heard: list[list[tuple[int, int]]]) -> list[str]:
     """Return violations for duplicate, reordered or missing events among one member's streams over the same period."""
     wrong = [
         f"a stream of {member} received an event twice or out of order"

@@ -11,8 +11,8 @@ from io import FileIO
 
 import aiohttp
 
-from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Field, again
-from scripts.tools.chaos.people import ATTEMPT_SECONDS
+from scripts.tools.chaos.faults.nemesis import READY_SECONDS, Nemesis, ensure_running
+from scripts.tools.chaos.workload import ATTEMPT_SECONDS
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess
 from scripts.tools.servers.names import name_of
 
@@ -23,63 +23,63 @@ REJOINED_SECONDS = 5.0  # Time allowed for a restarted node to become ready once
 FILLER = b"\0"
 
 
-async def dead_name(at: Field, seconds: float) -> None:
+async def dead_name(nemesis: Nemesis, seconds: float) -> None:
     """Kill a node and let look-ups of its name time out. The survivors must then connect to each other anew."""
-    names = at.stage.names
+    names = nemesis.testbed.names
     assert names is not None
-    node = at.victim()
-    with at.striking("dead-name", node.id):
+    node = nemesis.victim()
+    with nemesis.injecting("dead-name", node.id):
         address = names.remove(name_of(node.id))
         node.kill()
         try:
             await asyncio.sleep(PILE_UP_SECONDS)
-            survivor = at.victim()
-            if at.one_at_a_time:
-                at.say(f"dead-name: the connections of {survivor.id} to the other nodes are reset")
-                for wire in at.network.among(lambda *ends: survivor.id in ends):
+            survivor = nemesis.victim()
+            if nemesis.one_at_a_time:
+                nemesis.say(f"dead-name: the connections of {survivor.id} to the other nodes are reset")
+                for wire in nemesis.network.among(lambda *ends: survivor.id in ends):
                     wire.break_connections()
             else:
-                await _restart(at, survivor)
+                await _restart(nemesis, survivor)
             await asyncio.sleep(max(seconds, REJOINED_SECONDS))
         finally:
             names.add(name_of(node.id), address)
-            await again(at, list(at.cluster))
+            await ensure_running(nemesis, list(nemesis.cluster))
 
 
-async def _restart(at: Field, node: NodeProcess) -> None:
+async def _restart(nemesis: Nemesis, node: NodeProcess) -> None:
     async def has_loaded() -> bool:
-        return await at.cluster.status(node) is not None
+        return await nemesis.cluster.status(node) is not None
 
-    with at.striking("dead-name", node.id, event="{} is killed and restarts meanwhile"):
+    with nemesis.injecting("dead-name", node.id, event="{} is killed and restarts meanwhile"):
         node.kill()
         node.start()
-        await at.cluster.wait_until(has_loaded, READY_SECONDS, f"{node.id} does not start")
+        await nemesis.cluster.wait_until(has_loaded, READY_SECONDS, f"{node.id} does not start")
         loaded_at = time.monotonic()
-        await again(at, [node])
+        await ensure_running(nemesis, [node])
     if (seconds := time.monotonic() - loaded_at) > REJOINED_SECONDS:
-        at.verdict.timing.append(
+        nemesis.verdict.timing.append(
             f"{node.id} took {seconds:.1f} s to rejoin while another node's name was dead"
         )
 
 
-async def stalled_log(at: Field, seconds: float) -> None:
+async def stalled_log(nemesis: Nemesis, seconds: float) -> None:
     """Restart a node with its log in a pipe, and fill the pipe. The node must go on answering, and must obey SIGTERM."""
-    node = at.victim()
-    with at.striking("stalled-log", node.id):
+    node = nemesis.victim()
+    with nemesis.injecting("stalled-log", node.id):
         try:
             await node.terminate()
             with _logging_to_pipe(node) as pipe:
-                await again(at, [node])
+                await ensure_running(nemesis, [node])
                 while pipe.write(FILLER):  # Byte by byte, so that not even a short line fits.
                     pass
-                await _probe(at, node, seconds)
+                await _probe(nemesis, node, seconds)
                 if status := await node.terminate():
-                    at.verdict.behaviour.append(
+                    nemesis.verdict.behaviour.append(
                         f"{node.id} exited with status {status} while its log was not read"
                     )
         finally:
             node.kill()
-            await again(at, [node])
+            await ensure_running(nemesis, [node])
 
 
 @contextmanager
@@ -98,9 +98,9 @@ def _logging_to_pipe(node: NodeProcess) -> Iterator[FileIO]:
                 log.write((pipe.read() or b"").replace(FILLER, b""))
 
 
-async def _probe(at: Field, node: NodeProcess, seconds: float) -> None:
+async def _probe(nemesis: Nemesis, node: NodeProcess, seconds: float) -> None:
     """Log in, which the node logs, and ask again after `seconds`. Both requests must be answered in time."""
-    session = at.cluster.session
+    session = nemesis.cluster.session
     timeout = aiohttp.ClientTimeout(total=ATTEMPT_SECONDS)
     body = {"login": ADMIN_LOGIN, "password": ADMIN_PASSWORD}
     try:
@@ -110,4 +110,4 @@ async def _probe(at: Field, node: NodeProcess, seconds: float) -> None:
         async with session.get(f"{node.url}/readyz", timeout=timeout) as response:
             response.raise_for_status()
     except (aiohttp.ClientError, TimeoutError) as error:
-        at.verdict.behaviour.append(f"{node.id} did not answer while its log was not read: {error!r}")
+        nemesis.verdict.behaviour.append(f"{node.id} did not answer while its log was not read: {error!r}")

@@ -7,20 +7,20 @@ import shutil
 import time
 from pathlib import Path
 
-from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Field, again
-from scripts.tools.chaos.faults.stage import FaultSetupError
+from scripts.tools.chaos.faults.nemesis import READY_SECONDS, Nemesis, ensure_running
+from scripts.tools.chaos.faults.testbed import FaultSetupError
 
 POLL_SECONDS = 0.1
 
 
-async def lose_majority(at: Field, seconds: float) -> None:
+async def lose_majority(nemesis: Nemesis, seconds: float) -> None:
     """Kill all members and restart them, a majority but not all with empty data directories. Check that no leader emerges, then
     restore the data.
     """
-    nodes = list(at.cluster)
-    at.rng.shuffle(nodes)
-    lost = nodes[: at.rng.randint(len(nodes) // 2 + 1, len(nodes) - 1)]
-    with at.striking("disks-lost", *(node.id for node in nodes)):
+    nodes = list(nemesis.cluster)
+    nemesis.rng.shuffle(nodes)
+    lost = nodes[: nemesis.rng.randint(len(nodes) // 2 + 1, len(nodes) - 1)]
+    with nemesis.injecting("disks-lost", *(node.id for node in nodes)):
         for node in nodes:
             node.kill()
         for node in lost:
@@ -28,31 +28,31 @@ async def lose_majority(at: Field, seconds: float) -> None:
         try:
             for node in nodes:
                 node.start()
-            await _nobody_serves(at, seconds)
+            await _nobody_serves(nemesis, seconds)
         finally:
             for node in nodes:
                 node.kill()
             for node in lost:
                 await asyncio.to_thread(_put_back, node.data_dir)
-            await again(at, nodes)
+            await ensure_running(nemesis, nodes)
 
 
-async def _nobody_serves(at: Field, seconds: float) -> None:
+async def _nobody_serves(nemesis: Nemesis, seconds: float) -> None:
     """Check for `seconds` that no node has a leader. The time counts from when every node responds or has exited."""
 
     async def have_started() -> bool:
-        statuses = await at.cluster.statuses()
-        return all(node.id in statuses or not node.alive for node in at.cluster)
+        statuses = await nemesis.cluster.statuses()
+        return all(node.id in statuses or not node.alive for node in nemesis.cluster)
 
     try:
-        await at.cluster.wait_until(have_started, READY_SECONDS, "the nodes do not respond")
+        await nemesis.cluster.wait_until(have_started, READY_SECONDS, "the nodes do not respond")
     except TimeoutError as error:
         raise FaultSetupError(str(error)) from error
     end = time.monotonic() + seconds
     while time.monotonic() < end:
-        for node_id, seen in (await at.cluster.statuses()).items():
+        for node_id, seen in (await nemesis.cluster.statuses()).items():
             if seen.leader_id is not None:
-                at.verdict.safety.append(
+                nemesis.verdict.safety.append(
                     f"{node_id} follows {seen.leader_id} in a cluster that began beside data"
                 )
                 return

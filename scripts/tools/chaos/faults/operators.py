@@ -13,7 +13,7 @@ from typing import TypeVar
 
 from deskraft.client._async_client import Client
 from deskraft.client.errors import DeskraftError, NoNodeAnswers, Refused
-from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Field, again
+from scripts.tools.chaos.faults.nemesis import READY_SECONDS, Nemesis, ensure_running
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess
 
 RETRY_SECONDS = 0.2
@@ -35,30 +35,30 @@ async def patiently(request: Callable[[], Awaitable[T]]) -> T:
 
 
 @contextlib.asynccontextmanager
-async def operator(at: Field) -> AsyncIterator[Client]:
+async def operator(nemesis: Nemesis) -> AsyncIterator[Client]:
     """Yield a client that is logged in as the administrator. Log out afterwards, because exceeding 50 sessions evicts the user's oldest."""
-    async with Client(at.cluster.urls, random=random.Random(at.rng.random())) as client:
+    async with Client(nemesis.cluster.urls, random=random.Random(nemesis.rng.random())) as client:
         await patiently(lambda: client.login(ADMIN_LOGIN, ADMIN_PASSWORD))
         yield client
         await patiently(client.logout)
 
 
-async def replace(at: Field, seconds: float) -> None:
+async def replace(nemesis: Nemesis, seconds: float) -> None:
     """Simulate the permanent loss of a member's disk: replace the member and restart it with an empty data directory."""
-    node = at.victim()
-    with at.striking("replace", node.id):
-        await fetch_anew(at, node, seconds / 2)
+    node = nemesis.victim()
+    with nemesis.injecting("replace", node.id):
+        await fetch_anew(nemesis, node, seconds / 2)
 
 
-async def fetch_anew(at: Field, node: NodeProcess, away_seconds: float = 0.0) -> None:
+async def fetch_anew(nemesis: Nemesis, node: NodeProcess, away_seconds: float = 0.0) -> None:
     """Kill the member, wipe its data, replace it in the cluster and restart it. Return once it is a voter again."""
-    async with operator(at) as client:
+    async with operator(nemesis) as client:
         node.kill()
         await asyncio.to_thread(_empty, node.data_dir)
         await asyncio.sleep(away_seconds)
         disk = await _disk_of(client, node)
         await patiently(lambda: client.replace_member(node.id, disk))
-        await again(at, [node])
+        await ensure_running(nemesis, [node])
         give_up_at = time.monotonic() + READY_SECONDS
         while await _disk_of(client, node) in ("", disk):
             if time.monotonic() > give_up_at:
@@ -75,9 +75,9 @@ def _empty(folder: Path) -> None:
             path.unlink()
 
 
-async def request_snapshot(at: Field, node: NodeProcess) -> None:
+async def request_snapshot(nemesis: Nemesis, node: NodeProcess) -> None:
     """Request a snapshot on the member to cause disk activity. A failure to write the snapshot is ignored."""
-    async with operator(at) as client:
+    async with operator(nemesis) as client:
         with contextlib.suppress(DeskraftError):
             await client.write_snapshot(node.url)
 
@@ -89,8 +89,8 @@ async def _disk_of(client: Client, node: NodeProcess) -> str:
     return (member.incarnation or "") if member.voter else ""
 
 
-async def hand_over(at: Field, _seconds: float) -> None:
+async def hand_over(nemesis: Nemesis, _seconds: float) -> None:
     """Transfer leadership to another member through the admin API. All members keep running."""
-    with at.striking("hand-over", at.leader, down=False):
-        async with operator(at) as client:
+    with nemesis.injecting("hand-over", nemesis.leader, down=False):
+        async with operator(nemesis) as client:
             await patiently(client.transfer_leadership)

@@ -13,7 +13,7 @@ import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from deskraft.client.errors import Refused
-from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Field
+from scripts.tools.chaos.faults.nemesis import READY_SECONDS, Nemesis
 from scripts.tools.chaos.faults.operators import operator, patiently
 from scripts.tools.servers.identity_provider import CLIENT_SECRET, ScriptedProvider, sign_on
 
@@ -23,29 +23,31 @@ FALSE_CLAIMS: dict[str, dict[str, Any]] = {
     "nonce": {"nonce": "other"},
     "expired": {"exp": 1},
 }
-TROUBLES = ("slow", "down", "garbage")
-MISDEEDS = (*TROUBLES, *FALSE_CLAIMS, "unsigned", "foreign key")
+OUTAGES = ("slow", "down", "garbage")
+FAILURE_MODES = (*OUTAGES, *FALSE_CLAIMS, "unsigned", "foreign key")
 
 
-async def misbehave(at: Field, seconds: float) -> None:
+async def misbehave(nemesis: Nemesis, seconds: float) -> None:
     """Attempt single sign-on under each provider misbehaviour at least once, starting and finishing each flow on random members."""
     idp = ScriptedProvider(lambda: time.time_ns() // 1_000_000)
-    name = f"corp{len(at.struck)}"
+    name = f"corp{len(nemesis.faults)}"
     idp.claims = {"sub": f"visitor-of-{name}"}
 
-    async def attempt(misdeed: str) -> str:
+    async def attempt(mode: str) -> str:
         claims, sign = idp.claims, idp.sign
-        idp.claims = claims | FALSE_CLAIMS.get(misdeed, {})
-        if misdeed == "unsigned":
+        idp.claims = claims | FALSE_CLAIMS.get(mode, {})
+        if mode == "unsigned":
             idp.sign = lambda expected: jwt.encode(expected, "", "none")
-        elif misdeed == "foreign key":
+        elif mode == "foreign key":
             idp.sign = lambda expected: jwt.encode(expected, ec.generate_private_key(ec.SECP256R1()), "ES256")
 
         def fail() -> None:
-            idp.trouble = misdeed if misdeed in TROUBLES else ""
+            idp.trouble = mode if mode in OUTAGES else ""
 
         try:
-            return await sign_on(at.rng.choice(at.cluster.urls), at.rng.choice(at.cluster.urls), name, fail)
+            return await sign_on(
+                nemesis.rng.choice(nemesis.cluster.urls), nemesis.rng.choice(nemesis.cluster.urls), name, fail
+            )
         except (aiohttp.ClientError, TimeoutError):
             return "no answer"
         finally:
@@ -54,23 +56,25 @@ async def misbehave(at: Field, seconds: float) -> None:
     async def works() -> bool:
         return await attempt("") == "ok"
 
-    with at.striking("provider", down=False) as struck:
-        async with idp.serving(), operator(at) as admin:
+    with nemesis.injecting("provider", down=False) as injected:
+        async with idp.serving(), operator(nemesis) as admin:
             await patiently(
                 lambda: admin.put_provider(name, name, idp.issuer, "desks", client_secret=CLIENT_SECRET)
             )
-            await at.cluster.wait_until(works, READY_SECONDS, "nobody gets in by an honest provider")
-            left = list(MISDEEDS)
-            while left or time.monotonic() < struck.began + seconds:
-                misdeed = left.pop() if left else at.rng.choice(MISDEEDS)
-                result = await attempt(misdeed)
-                is_alone = all(each is struck or 0 < each.ended < struck.began for each in at.struck)
+            await nemesis.cluster.wait_until(works, READY_SECONDS, "nobody gets in by an honest provider")
+            left = list(FAILURE_MODES)
+            while left or time.monotonic() < injected.began + seconds:
+                mode = left.pop() if left else nemesis.rng.choice(FAILURE_MODES)
+                result = await attempt(mode)
+                is_alone = all(each is injected or 0 < each.ended < injected.began for each in nemesis.faults)
                 if result in ("ok", "status 500") or (is_alone and result == "no answer"):
-                    at.verdict.behaviour.append(f"provider ({misdeed}): a log-in ended with: {result}")
+                    nemesis.verdict.behaviour.append(f"provider ({mode}): a log-in ended with: {result}")
             idp.trouble = "slow"
-            async with operator(at):  # A password login must work while the provider is slow.
+            async with operator(nemesis):  # A password login must work while the provider is slow.
                 idp.trouble = ""
-            await at.cluster.wait_until(works, READY_SECONDS, "nobody gets in after the provider's return")
+            await nemesis.cluster.wait_until(
+                works, READY_SECONDS, "nobody gets in after the provider's return"
+            )
             try:
                 await patiently(lambda: admin.remove_provider(name))
             except Refused as refused:

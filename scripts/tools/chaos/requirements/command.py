@@ -134,7 +134,7 @@ def write_results(folder: Path, plan: Plan, outcome: Outcome) -> dict[str, Any]:
         "generator_lag_p99_ms": outcome.generator_lag_p99_ms,
         "generator_cores": round(outcome.generator_cores, 2),
     }
-    records.save_run(folder, outcome.diary.operations, result)
+    records.save_run(folder, outcome.history.operations, result)
     summary = _summary(plan, outcome)
     timeline_chart.draw_requirements(
         folder / "timeline.png", outcome.timeline, verdict, summary, outcome.rows

@@ -23,9 +23,17 @@ from deskraft.client._transport import Answer
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.client.models import Booking
 from scripts.tools.chaos.clients import log_position
-from scripts.tools.chaos.faults.fault_context import Struck
-from scripts.tools.chaos.people import FIRST_DAY, SLOT_CELLS, Call, Diary, cell_of, cells_of_slots, seat_name
+from scripts.tools.chaos.faults.nemesis import InjectedFault
 from scripts.tools.chaos.service import HEALED_SECONDS
+from scripts.tools.chaos.workload import (
+    FIRST_DAY,
+    SLOT_CELLS,
+    Call,
+    History,
+    cell_of,
+    cells_of_slots,
+    seat_name,
+)
 from scripts.tools.checkers.history import Book, Cancel, Listed, ReadSeat, ReadUser
 from scripts.tools.checkers.models import TAKEN
 from scripts.tools.cluster.raw import PASSWORD
@@ -107,14 +115,20 @@ def _observed_client(urls: Sequence[str], rng: random.Random) -> Client:
 
 
 class Load:
-    """The people and their schedule. It records into `diary`; `struck` is the run's growing list of faults."""
+    """The people and their schedule. It records into `history`; `faults` is the run's growing list of faults."""
 
     def __init__(
-        self, urls: Mapping[str, str], diary: Diary, struck: Sequence[Struck], *, people: int, seed: int
+        self,
+        urls: Mapping[str, str],
+        history: History,
+        faults: Sequence[InjectedFault],
+        *,
+        people: int,
+        seed: int,
     ) -> None:
         self._node_at = {url: node_id for node_id, url in urls.items()}
-        self._diary = diary
-        self._struck = struck
+        self._history = history
+        self._faults = faults
         self._rng = random.Random(seed)
         self._members = [
             Member(
@@ -135,7 +149,7 @@ class Load:
         user = await member.client.register(member.login, PASSWORD)
         await member.client.login(member.login, PASSWORD)
         member.user_id = user.id
-        self._diary.passwords[user.id] = member.login
+        self._history.passwords[user.id] = member.login
 
     def people_on(self, url: str) -> int:
         """Return how many people's clients send their next call to this node."""
@@ -194,12 +208,12 @@ class Load:
         seat_id, starts_at = self._random_slot()
         day = starts_at.date()
         seat, first_cell = _slot(seat_id, day, HOURS.start).in_history
-        number = self._diary.begin(member.login, ReadSeat(seat, first_cell, len(HOURS) * SLOT_CELLS))
+        number = self._history.begin(member.login, ReadSeat(seat, first_cell, len(HOURS) * SLOT_CELLS))
         with self._timed("look", due):
             availability = await member.client.availability(SPACE, day.isoformat())
         states = next(row.slots for row in availability.seats if row.id == seat_id)
         taken = [position for position, state in enumerate(states) if state != "free"]
-        self._diary.complete(number, cells_of_slots(taken), member.client.last_receipt[0])
+        self._history.complete(number, cells_of_slots(taken), member.client.last_receipt[0])
         free_hours = [hour for hour, state in zip(HOURS, states, strict=True) if state == "free"]
         if free_hours:
             member.wanted = _slot(seat_id, day, self._rng.choice(free_hours))
@@ -207,36 +221,36 @@ class Load:
     async def _book(self, member: Member, slot: Slot, due: float) -> Booking | None:
         seat, start = slot.in_history
         request = Book(member.user_id, seat, start, start + SLOT_CELLS)
-        number = self._diary.begin(member.login, request)
+        number = self._history.begin(member.login, request)
         try:
             with self._timed("book", due):
                 booking = await member.client.book(SPACE, slot.seat, slot.starts_at)
         except Refused as refusal:
-            self._diary.complete(number, refusal.code, index=0)
+            self._history.complete(number, refusal.code, index=0)
             return None
         except DeskraftError:
             return None  # The outcome stays unknown in the history.
         index, position = log_position(booking.revision)
-        self._diary.complete(number, "ok", index, position, request._replace(booking=booking.id))
+        self._history.complete(number, "ok", index, position, request._replace(booking=booking.id))
         return booking
 
     async def _cancel(self, member: Member, due: float) -> None:
         booking = member.bookings.pop(self._rng.randrange(len(member.bookings)))
-        number = self._diary.begin(member.login, Cancel(member.user_id, _listed(booking).seat, booking.id))
+        number = self._history.begin(member.login, Cancel(member.user_id, _listed(booking).seat, booking.id))
         try:
             with self._timed("cancel", due):
                 cancelled = await member.client.cancel(booking.id)
         except Refused as refusal:
-            self._diary.complete(number, refusal.code, index=0)
+            self._history.complete(number, refusal.code, index=0)
             return
-        self._diary.complete(number, "ok", *log_position(cancelled.revision))
+        self._history.complete(number, "ok", *log_position(cancelled.revision))
 
     async def _read_history(self, member: Member, due: float) -> None:
-        number = self._diary.begin(member.login, ReadUser(member.user_id))
+        number = self._history.begin(member.login, ReadUser(member.user_id))
         with self._timed("history", due):
             page = await member.client.history_page(limit=HISTORY_PAGE)
         if page.next is None:
-            self._diary.complete(number, frozenset(map(_listed, page.items)), member.client.last_receipt[0])
+            self._history.complete(number, frozenset(map(_listed, page.items)), member.client.last_receipt[0])
 
     @contextmanager
     def _timed(self, kind: str, due: float) -> Iterator[None]:
@@ -263,11 +277,11 @@ class Load:
             for response in responses:
                 if response.status == 429 or not self._fault_explains(response, due):
                     call = call._replace(status=response.status, code=response.problem().code, final=False)
-            self._diary.calls.append(call._replace(seconds=time.monotonic() - due))
+            self._history.calls.append(call._replace(seconds=time.monotonic() - due))
 
     def _fault_explains(self, response: Answer, due: float) -> bool:
         """Return whether the response came from a node that had a fault, or during the election after the leader's fault."""
-        for fault in self._struck:
+        for fault in self._faults:
             is_recent = not fault.ended or due < fault.ended + HEALED_SECONDS
             if is_recent and self._node_at[response.server] in fault.members:
                 return True

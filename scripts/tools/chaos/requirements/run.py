@@ -15,14 +15,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from scripts.tools.chaos import checker
-from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Struck
+from scripts.tools.chaos.faults.nemesis import READY_SECONDS, InjectedFault
 from scripts.tools.chaos.narration import say
-from scripts.tools.chaos.people import Diary, Storm
 from scripts.tools.chaos.requirements import plain_fsync, table
 from scripts.tools.chaos.requirements.load import SPACE_RULES, Load
 from scripts.tools.chaos.service import p99_ms
-from scripts.tools.chaos.timeline import Sight, Timeline, freeze_history, in_background, poll_roles
+from scripts.tools.chaos.timeline import RoleSample, Timeline, freeze_history, in_background, poll_roles
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import History, Workload
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster
 
 WATCH_SECONDS = 0.5
@@ -52,7 +52,7 @@ class Outcome:
     """The results of a run."""
 
     timeline: Timeline
-    diary: Diary
+    history: History
     verdict: Verdict
     rows: list[table.Row]
     generator_lag_p99_ms: float
@@ -64,15 +64,15 @@ class Faults:
     """Injects the faults one after another, and prints each event."""
 
     def __init__(
-        self, plan: Plan, cluster: ProcessCluster, load: Load, diary: Diary, struck: list[Struck]
+        self, plan: Plan, cluster: ProcessCluster, load: Load, history: History, injected: list[InjectedFault]
     ) -> None:
         self._plan = plan
         self._cluster = cluster
         self._load = load
-        self._diary = diary
-        self._struck = struck
+        self._history = history
+        self._injected = injected
         self._reported_calls = 0
-        self.idle_hangs: list[Struck] = []  # Hangs of a follower that no client was using.
+        self.idle_hangs: list[InjectedFault] = []  # Hangs of a follower that no client was using.
         self.began = time.monotonic()
 
     def say(self, text: str) -> None:
@@ -84,24 +84,24 @@ class Faults:
         await self._calm()
         # The leader goes first and its successor last, so that every run kills both roles.
         first = await self._cluster.wait_for_leader()
-        await self._strike(table.KILL, first)
+        await self._inject(table.KILL, first)
         successor = await self._cluster.wait_for_leader()
         for node in (*self._followers(successor), successor):
             if node is not first:
-                await self._strike(table.KILL, node)
-        await self._strike(table.HANG, await self._cluster.wait_for_leader())
+                await self._inject(table.KILL, node)
+        await self._inject(table.HANG, await self._cluster.wait_for_leader())
         followers = self._followers(await self._cluster.wait_for_leader())
         # Clients do not return to a node that failed, so one follower may have none, and its hang would show nothing.
-        await self._strike(table.HANG, max(followers, key=lambda node: self._load.people_on(node.url)))
+        await self._inject(table.HANG, max(followers, key=lambda node: self._load.people_on(node.url)))
 
     def _followers(self, leader: NodeProcess) -> list[NodeProcess]:
         return [node for node in self._cluster if node is not leader]
 
-    async def _strike(self, kind: str, node: NodeProcess) -> None:
+    async def _inject(self, kind: str, node: NodeProcess) -> None:
         await self._cluster.wait_until_ready(self._cluster, READY_SECONDS)
         leader = await self._cluster.wait_for_leader()
-        fault = Struck(kind, (node.id,), time.monotonic(), led=node is leader, down=True)
-        self._struck.append(fault)
+        fault = InjectedFault(kind, (node.id,), time.monotonic(), led=node is leader, down=True)
+        self._injected.append(fault)
         try:
             if kind == table.KILL:
                 await self._kill(node, fault)
@@ -113,13 +113,13 @@ class Faults:
         self.say(f"{node.id} is back")
         await self._calm()
 
-    async def _kill(self, node: NodeProcess, fault: Struck) -> None:
+    async def _kill(self, node: NodeProcess, fault: InjectedFault) -> None:
         os.kill(node.pid, signal.SIGKILL)  # `node.kill` would block the load until the process is gone.
         await self._outage(node, fault, "is killed")
         await node.wait_for_exit()
         node.start()
 
-    async def _hang(self, node: NodeProcess, fault: Struck) -> None:
+    async def _hang(self, node: NodeProcess, fault: InjectedFault) -> None:
         if not fault.led and not self._load.people_on(node.url):
             self.idle_hangs.append(fault)
         node.pause()
@@ -128,7 +128,7 @@ class Faults:
         finally:
             node.resume()
 
-    async def _outage(self, node: NodeProcess, fault: Struck, event: str) -> None:
+    async def _outage(self, node: NodeProcess, fault: InjectedFault, event: str) -> None:
         role = "the leader" if fault.led else "a follower"
         self.say(f"{node.id}, {role}, {event}; it was serving {self._load.people_on(node.url)} of the people")
         if fault.led:
@@ -139,7 +139,7 @@ class Faults:
     async def _calm(self) -> None:
         """Let the load run without a fault, then print the figures of the calls since the last such line."""
         await asyncio.sleep(self._plan.calm_seconds)
-        calls = self._diary.calls[self._reported_calls :]
+        calls = self._history.calls[self._reported_calls :]
         self._reported_calls += len(calls)
         answered = sum(call.answered for call in calls)
         seconds = [call.seconds for call in calls]
@@ -149,13 +149,13 @@ class Faults:
         )
 
 
-async def _watch(cluster: ProcessCluster, sights: list[Sight]) -> None:
+async def _watch(cluster: ProcessCluster, role_samples: list[RoleSample]) -> None:
     """Poll each node by itself, so that a hung node leaves no gap in the chart of the others."""
 
     async def watch_node(node: NodeProcess) -> None:
         while True:
             freeze_history()
-            sights.extend(await poll_roles(cluster, [node]))
+            role_samples.extend(await poll_roles(cluster, [node]))
             await asyncio.sleep(WATCH_SECONDS)
 
     await asyncio.gather(*map(watch_node, cluster))
@@ -163,59 +163,61 @@ async def _watch(cluster: ProcessCluster, sights: list[Sight]) -> None:
 
 async def run(plan: Plan, folder: Path) -> Outcome:
     """Carry out the plan in `folder` and judge it. Raises DeskraftError, TimeoutError or RuntimeError if the set-up fails."""
-    diary = Diary()
-    storm = Storm(diary, plan.seed, pause_seconds=0.0)
+    history = History()
+    workload = Workload(history, plan.seed, pause_seconds=0.0)
     verdict = Verdict()
-    struck: list[Struck] = []
-    sights: list[Sight] = []
+    injected: list[InjectedFault] = []
+    role_samples: list[RoleSample] = []
     print(f"Starting {plan.nodes} nodes", flush=True)
     program = plain_fsync.NODE_COMMAND if plain_fsync.is_needed() else ()
     async with (
         running_cluster(folder, plan.nodes, spaces=[SPACE_RULES], program=program) as cluster,
         aclosing(
-            Load({node.id: node.url for node in cluster}, diary, struck, people=plan.people, seed=plan.seed)
+            Load(
+                {node.id: node.url for node in cluster}, history, injected, people=plan.people, seed=plan.seed
+            )
         ) as load,
     ):
         print(f"{plan.people} people register and log in", flush=True)
         await load.join()
-        faults = Faults(plan, cluster, load, diary, struck)
+        faults = Faults(plan, cluster, load, history, injected)
         faults.say(
             f"They look, book, read their history and cancel, {plan.calls_per_second:g} calls a second"
         )
         cpu_before = time.process_time()
-        async with in_background(_watch(cluster, sights)), asyncio.TaskGroup() as tasks:
-            tasks.create_task(load.run(plan.calls_per_second, storm.stopping))
+        async with in_background(_watch(cluster, role_samples)), asyncio.TaskGroup() as tasks:
+            tasks.create_task(load.run(plan.calls_per_second, workload.stopping))
             try:
                 await faults.inject_all()
             except (TimeoutError, RuntimeError) as error:
                 verdict.behaviour.append(f"the cluster was not ready, so the run ended early: {error}")
-            storm.stopping.set()
+            workload.stopping.set()
         cpu_seconds = time.process_time() - cpu_before
         timeline = Timeline(
             nodes=list(cluster.nodes),
             began=faults.began,
             ended=time.monotonic(),
-            calls=list(diary.calls),
-            struck=struck,
-            sights=sights,
+            calls=list(history.calls),
+            faults=injected,
+            role_samples=role_samples,
         )
         faults.say("The load has ended; checking every person's bookings on every node")
         await checker.check_digests(cluster, verdict)
-        await checker.last_lists(cluster, storm, cluster.session, verdict)
+        await checker.final_reads(cluster, workload, cluster.session, verdict)
         checker.check_processes(cluster, verdict)
-    checker.check_client_history(diary.operations, verdict)
+    checker.check_client_history(history.operations, verdict)
     rows = [
-        table.consistent(diary.operations, [slot.in_history for slot in load.races], verdict),
+        table.consistent(history.operations, [slot.in_history for slot in load.races], verdict),
         table.available(timeline.calls, verdict),
-        table.fast(timeline.calls, struck, verdict),
+        table.fast(timeline.calls, injected, verdict),
         table.hung_node(
-            timeline.calls, [fault for fault in struck if fault not in faults.idle_hangs], verdict
+            timeline.calls, [fault for fault in injected if fault not in faults.idle_hangs], verdict
         ),
     ]
     verdict.not_judged += [row.requirement for row in rows if row.result == table.NOT_JUDGED]
     return Outcome(
         timeline=timeline,
-        diary=diary,
+        history=history,
         verdict=verdict,
         rows=rows,
         generator_lag_p99_ms=p99_ms(load.lags_seconds),

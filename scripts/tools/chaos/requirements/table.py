@@ -6,10 +6,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from scripts.tools.chaos.faults.fault_context import Struck
-from scripts.tools.chaos.people import Call
-from scripts.tools.chaos.service import HEALED_SECONDS, Served, p99_ms, percent
+from scripts.tools.chaos.faults.nemesis import InjectedFault
+from scripts.tools.chaos.service import HEALED_SECONDS, CallStats, p99_ms, percent
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import Call
 from scripts.tools.checkers.history import Answer, Book, Operation, settled
 from scripts.tools.checkers.models import TAKEN
 
@@ -66,24 +66,24 @@ def consistent(operations: Sequence[Operation], races: Sequence[tuple[str, int]]
 
 def available(calls: Sequence[Call], verdict: Verdict) -> Row:
     """Check the share of all calls that were answered, during faults too."""
-    served = Served()
+    served = CallStats()
     for call in calls:
         served.note(call)
     if not calls:
         verdict.errors.append("no call was made")
     if not served.enough:
-        verdict.availability.append(served.complaint("the whole run"))
+        verdict.availability.append(served.violation("the whole run"))
     measured = f"{percent(served.share)} of {served.asked:,} calls"
     result = _result(failed=not served.enough, judged=bool(calls))
     return Row("Available", "99.9 % answered; a 429 is no answer", measured, result)
 
 
-def fast(calls: Sequence[Call], struck: Sequence[Struck], verdict: Verdict) -> Row:
+def fast(calls: Sequence[Call], faults: Sequence[InjectedFault], verdict: Verdict) -> Row:
     """Check the p99 of all calls outside the hangs, around each kill, and from each kill until the node is back."""
-    hangs = [fault for fault in struck if fault.kind == HANG]
+    hangs = [fault for fault in faults if fault.kind == HANG]
     outside_hangs = [call.seconds for call in calls if not any(_meets(call, hang) for hang in hangs)]
     windows: dict[str, list[float]] = {}
-    for kill in (fault for fault in struck if fault.kind == KILL):
+    for kill in (fault for fault in faults if fault.kind == KILL):
         (node,) = kill.members
         windows[f"around the kill of {node}"] = _durations(calls, kill, until=kill.began + AFTER_KILL_SECONDS)
         windows[f"until {node} was back"] = _durations(calls, kill, until=kill.ended + HEALED_SECONDS)
@@ -105,11 +105,11 @@ def fast(calls: Sequence[Call], struck: Sequence[Struck], verdict: Verdict) -> R
     return Row("Fast", f"p99 within {P99_MS} ms, also around each kill", measured, result)
 
 
-def hung_node(calls: Sequence[Call], struck: Sequence[Struck], verdict: Verdict) -> Row:
+def hung_node(calls: Sequence[Call], faults: Sequence[InjectedFault], verdict: Verdict) -> Row:
     """Check the longest call while the leader hung, and while a follower did."""
     longest: dict[str, float] = {}
     for role, is_leader in (("leader", True), ("follower", False)):
-        hangs = [fault for fault in struck if fault.kind == HANG and fault.led == is_leader]
+        hangs = [fault for fault in faults if fault.kind == HANG and fault.led == is_leader]
         seconds = [call.seconds for hang in hangs for call in calls if _meets(call, hang)]
         if seconds:
             longest[role] = max(seconds)
@@ -126,12 +126,12 @@ def hung_node(calls: Sequence[Call], struck: Sequence[Struck], verdict: Verdict)
     return Row("A hung node", f"no call over {HUNG_CALL_SECONDS} s", f"longest call: {measured}", result)
 
 
-def _durations(calls: Iterable[Call], fault: Struck, *, until: float) -> list[float]:
+def _durations(calls: Iterable[Call], fault: InjectedFault, *, until: float) -> list[float]:
     """Return the seconds of each call that was due from shortly before the fault until the moment `until`."""
     return [call.seconds for call in calls if fault.began - BEFORE_FAULT_SECONDS <= call.began < until]
 
 
-def _meets(call: Call, fault: Struck) -> bool:
+def _meets(call: Call, fault: InjectedFault) -> bool:
     return fault.began < call.ended and call.began < fault.ended + HEALED_SECONDS
 
 

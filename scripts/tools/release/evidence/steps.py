@@ -101,7 +101,7 @@ def _chaos(seed: int, minutes: int) -> Step:
 
 
 def _chaos_shortfall() -> str:
-    run = recorded.storms()[CHAOS_NODES]
+    run = recorded.chaos_runs()[CHAOS_NODES]
     if run["asked_per_second"] < CHAOS_RATE * MIN_SHARE_OF_RATE:
         return f"the clients sent {run['asked_per_second']:g} of {CHAOS_RATE} requests a second"
     faults = sum(run["faults"].values())

@@ -6,7 +6,7 @@ import pytest
 
 from deskraft import AsyncClient
 from deskraft.statemachine.booking.rooms import limits, rules
-from scripts.tools.chaos.rooms import complaints, race, set_up
+from scripts.tools.chaos.rooms import find_violations, race, set_up
 from tests.api.conftest import PASSWORD
 
 
@@ -24,6 +24,6 @@ async def test_checker_of_concurrent_room_bookings_detects_injected_bugs(node, m
         await client.login("alice", PASSWORD)
         await race(client, [date(2026, 12, 1), date(2026, 12, 2)], 0, acknowledged)
         bookings = [each async for each in client.history()]
-    found = complaints(bookings, acknowledged)
+    found = find_violations(bookings, acknowledged)
     assert [expected in each for each in found] == ([True, True] if expected else [])
-    assert any("is lost" in each for each in complaints(bookings[1:], acknowledged))
+    assert any("is lost" in each for each in find_violations(bookings[1:], acknowledged))

@@ -37,7 +37,7 @@ CELL_SECONDS = 300
 SLOT_CELLS = 12
 FIRST_DAY = datetime.now(UTC).date() + timedelta(days=10)
 DAY_SECONDS = 15.0  # Interval after which the clients move on to booking the next day.
-OPERATIONS_PER_PERSON = 400  # After this many operations a client switches to a new account.
+OPERATIONS_PER_ACCOUNT = 400  # After this many operations a client switches to a new account.
 BEHIND_SECONDS = 1.0  # A client makes up at most this much lag, so that an outage is not followed by a flood.
 LOG_INS_UNDER_ABUSE = (
     # Fraction of operations that are logins during an abuse fault. Otherwise logged-in clients would not notice blocked logins.
@@ -85,7 +85,7 @@ class Call(NamedTuple):
         return f"{self.status or 'no answer'} {self.code}".strip()
 
 
-class Keyed(NamedTuple):
+class KeyedWrite(NamedTuple):
     """A write that got a response, with the time at which its idempotency key was first sent."""
 
     user_id: str
@@ -97,7 +97,7 @@ class Keyed(NamedTuple):
 
 
 @dataclass
-class Diary:
+class History:
     """Everything that the clients recorded during a run. Times are seconds on this process's monotonic clock."""
 
     operations: list[Operation] = field(default_factory=list)
@@ -106,11 +106,11 @@ class Diary:
     asked: Counter[int] = field(default_factory=Counter)
     # Maps user id to login name. All users share one password.
     passwords: dict[str, str] = field(default_factory=dict)
-    keys: list[Keyed] = field(default_factory=list)
+    keys: list[KeyedWrite] = field(default_factory=list)
     # Violation messages for responses that the API contract does not allow.
-    strange: list[str] = field(default_factory=list)
+    violations: list[str] = field(default_factory=list)
     # Number of revisits to earlier accounts whose cancelled bookings are old enough to be archived.
-    looks_back: int = 0
+    archive_reads: int = 0
 
     def begin(self, process: str, request: Request, floor: int = 0) -> int:
         """Record the invocation of an operation and return its number."""
@@ -155,11 +155,11 @@ def seat_name(seat: str, day: date) -> str:
     return f"{seat}@{day.isoformat()}"
 
 
-class Storm:
+class Workload:
     """State shared by all chaos clients: the history, the day to book, and the stop signal."""
 
-    def __init__(self, diary: Diary, seed: int, pause_seconds: float) -> None:
-        self.diary = diary
+    def __init__(self, history: History, seed: int, pause_seconds: float) -> None:
+        self.history = history
         self.seed = seed
         self.pause_seconds = pause_seconds
         self.began = time.monotonic()
@@ -176,13 +176,13 @@ class Storm:
         return FIRST_DAY + timedelta(days=int((time.monotonic() - self.began) / DAY_SECONDS))
 
 
-class Person:
+class Worker:
     """One simulated user of the chaos workload. Subclasses implement the requests."""
 
-    def __init__(self, storm: Storm, name: str) -> None:
-        self.storm = storm
+    def __init__(self, workload: Workload, name: str) -> None:
+        self.workload = workload
         self.name = name
-        self.rng = random.Random(f"{storm.seed} {name}")
+        self.rng = random.Random(f"{workload.seed} {name}")
         self.floor = 0  # The highest log index seen in any response.
         self.sent = 0  # The minimum log index sent with the current read, or 0 for none.
         self.user_id = ""
@@ -193,24 +193,24 @@ class Person:
     async def work(self) -> None:
         """Run operations at a fixed average rate until the run stops. After slow responses, send faster to catch up."""
         due = time.monotonic()
-        while not self.storm.stopping.is_set():
+        while not self.workload.stopping.is_set():
             self.login = f"{self.name}-{next(self._serial)}"
-            await self.introduce(self.login)
-            for _ in range(OPERATIONS_PER_PERSON):
-                if self.storm.stopping.is_set():
+            await self.register(self.login)
+            for _ in range(OPERATIONS_PER_ACCOUNT):
+                if self.workload.stopping.is_set():
                     break
                 await self._one()
                 due = max(
                     due, time.monotonic() - BEHIND_SECONDS
-                ) + self.storm.pause_seconds * self.rng.uniform(0.5, 1.5)
+                ) + self.workload.pause_seconds * self.rng.uniform(0.5, 1.5)
                 await asyncio.sleep(max(0.0, due - time.monotonic()))
 
     async def _one(self) -> None:
-        if self.storm.abused() and self.rng.random() < LOG_INS_UNDER_ABUSE:
+        if self.workload.abused() and self.rng.random() < LOG_INS_UNDER_ABUSE:
             await self.log_in()
             return
         roll = self.rng.random()
-        day = self.storm.day()
+        day = self.workload.day()
         if roll < 0.35 or (roll < 0.55 and not self.live):
             seat, hour = self.rng.choice(SEATS), self.rng.randrange(HOURS)
             await self._book(seat, day, hour)
@@ -225,9 +225,9 @@ class Person:
         moment = datetime(day.year, day.month, day.day, hour, tzinfo=UTC)
         start = cell_of(moment)
         request = Book(self.user_id, seat_name(seat, day), start, start + SLOT_CELLS)
-        number = self.storm.diary.begin(self.name, request)
+        number = self.workload.history.begin(self.name, request)
         ended = await self.book(seat, moment)
-        if isinstance(ended, Made):
+        if isinstance(ended, Committed):
             self.live[ended.booking] = seat, day
             self._complete(number, "ok", ended.index, ended.position, request._replace(booking=ended.booking))
         elif ended is not None:
@@ -235,19 +235,21 @@ class Person:
 
     async def _cancel(self, booking: str) -> None:
         seat, day = self.live.pop(booking)
-        number = self.storm.diary.begin(self.name, Cancel(self.user_id, seat_name(seat, day), booking))
+        number = self.workload.history.begin(self.name, Cancel(self.user_id, seat_name(seat, day), booking))
         ended = await self.cancel(booking)
-        if isinstance(ended, Made):
+        if isinstance(ended, Committed):
             self._complete(number, "ok", ended.index, ended.position)
         elif ended is not None:
             self._complete(number, ended.code, ended.index)
 
     async def _read_availability(self, day: date) -> None:
         first = cell_of(datetime(day.year, day.month, day.day, tzinfo=UTC))
-        diary = self.storm.diary
+        history = self.workload.history
         self.choose_floor()
         numbers = {
-            seat: diary.begin(self.name, ReadSeat(seat_name(seat, day), first, HOURS * SLOT_CELLS), self.sent)
+            seat: history.begin(
+                self.name, ReadSeat(seat_name(seat, day), first, HOURS * SLOT_CELLS), self.sent
+            )
             for seat in SEATS
         }
         seen = await self.read_availability(day)
@@ -262,7 +264,7 @@ class Person:
 
     async def _list(self) -> None:
         self.choose_floor()
-        number = self.storm.diary.begin(self.name, ReadUser(self.user_id), self.sent)
+        number = self.workload.history.begin(self.name, ReadUser(self.user_id), self.sent)
         seen = await self.list()
         if seen is not None:
             index, lines = seen
@@ -272,11 +274,11 @@ class Person:
         self, number: int, answer: Answer, index: int, position: int = 0, request: Request | None = None
     ) -> None:
         self.floor = max(self.floor, index)
-        self.storm.diary.complete(number, answer, index, position, request)
+        self.workload.history.complete(number, answer, index, position, request)
 
     # Requests, implemented by subclasses.
 
-    async def introduce(self, login: str) -> None:
+    async def register(self, login: str) -> None:
         """Register a new account and log in with it."""
         raise NotImplementedError
 
@@ -284,11 +286,11 @@ class Person:
         """Log in again with the current account, as if from another device."""
         raise NotImplementedError
 
-    async def book(self, seat: str, moment: datetime) -> Made | No | None:
+    async def book(self, seat: str, moment: datetime) -> Committed | Rejected | None:
         """Book the seat at `moment`. Return the change, the rejection, or None if the outcome is unknown."""
         raise NotImplementedError
 
-    async def cancel(self, booking: str) -> Made | No | None:
+    async def cancel(self, booking: str) -> Committed | Rejected | None:
         """Cancel the booking. Return the change, the rejection, or None if the outcome is unknown."""
         raise NotImplementedError
 
@@ -302,7 +304,7 @@ class Person:
 
 
 @dataclass(frozen=True)
-class Made:
+class Committed:
     """A committed booking or cancellation, with its log position."""
 
     booking: str
@@ -311,7 +313,7 @@ class Made:
 
 
 @dataclass(frozen=True)
-class No:
+class Rejected:
     """A write that the state machine rejected, with its error code and log index."""
 
     code: str

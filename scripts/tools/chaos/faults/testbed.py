@@ -45,7 +45,7 @@ class FaultSetupError(Exception):
 
 
 @dataclass
-class Stage:
+class Testbed:
     """The fake clocks, small disks and launch wrapper prepared for the members. The dicts are keyed by member id."""
 
     clocks: dict[str, Path] = field(default_factory=dict)  # Files that hold each member's wall clock offset.
@@ -91,42 +91,42 @@ def keep_mounts_to_ourselves() -> None:
 
 
 @contextmanager
-def staged(
+def prepared_testbed(
     folder: Path, members: list[str], *, clocks: bool, disks: bool, files: bool, names: bool = False
-) -> Iterator[Stage]:
+) -> Iterator[Testbed]:
     """Create the requested fake clocks, disks, descriptor limit and names for a cluster in `folder`. The disks are removed on exit."""
-    stage = Stage()
+    testbed = Testbed()
     with ExitStack() as stack:
         if clocks:
-            stage.faketime = str(_faketime())
+            testbed.faketime = str(_faketime())
             for member in members:
-                stage.clocks[member] = folder / f"{member}.clock"
-                stage.set_clock(member, 0.0)
+                testbed.clocks[member] = folder / f"{member}.clock"
+                testbed.set_clock(member, 0.0)
         if disks:
             for member in members:
-                stage.disks[member] = stack.enter_context(_small_disk(folder, member))
+                testbed.disks[member] = stack.enter_context(_small_disk(folder, member))
         if files:
-            stage.under = ("prlimit", f"--nofile={MAX_FILES}:{MAX_FILES}")
+            testbed.under = ("prlimit", f"--nofile={MAX_FILES}:{MAX_FILES}")
         if names:
-            stage.names = stack.enter_context(private_names(folder))
-            stage.under += stage.names.under
-        yield stage
+            testbed.names = stack.enter_context(private_names(folder))
+            testbed.under += testbed.names.under
+        yield testbed
 
 
 @contextmanager
 def _small_disk(folder: Path, member: str) -> Iterator[Path]:
-    image, at = folder / f"{member}.disk", folder / "data" / member
-    at.mkdir(parents=True)
+    image, mount_point = folder / f"{member}.disk", folder / "data" / member
+    mount_point.mkdir(parents=True)
     with image.open("wb") as file:
         file.truncate(DISK_BYTES)
     # Reserve no blocks for root, because the members may run as root.
     _tool("mkfs.ext4", "-q", "-m", "0", str(image))
-    _tool("mount", "-o", "loop", str(image), str(at))
+    _tool("mount", "-o", "loop", str(image), str(mount_point))
     try:
-        (at / "lost+found").rmdir()
-        yield at
+        (mount_point / "lost+found").rmdir()
+        yield mount_point
     finally:
-        _tool("umount", "--lazy", str(at))
+        _tool("umount", "--lazy", str(mount_point))
         image.unlink()
 
 

@@ -29,30 +29,30 @@ import aiohttp
 
 from scripts.tools.chaos import checker, recorded, records, reduced_limits, service, targets
 from scripts.tools.chaos.assignments import racing
-from scripts.tools.chaos.clients import LibraryPerson, RawPerson
+from scripts.tools.chaos.clients import HttpWorker, LibraryWorker
 from scripts.tools.chaos.consumers import CATCH_UP_SECONDS, Receiver, consuming
 from scripts.tools.chaos.faults import (
     FAULTS,
     GROUPS,
     ONE_MEMBER,
-    Field,
+    Nemesis,
     named,
-    stage_for,
+    testbed_for,
     unsuited,
     unsupported,
 )
-from scripts.tools.chaos.faults.stage import Stage, keep_mounts_to_ourselves
+from scripts.tools.chaos.faults.testbed import Testbed, keep_mounts_to_ourselves
 from scripts.tools.chaos.injection import inject_until
 from scripts.tools.chaos.namespace_network import HERE, live_apart, spaces_for
 from scripts.tools.chaos.namespace_network import missing as missing_spaces
 from scripts.tools.chaos.passes import PassLoad
-from scripts.tools.chaos.people import SPACE_RULES, Call, Diary, Person, Storm
 from scripts.tools.chaos.proxy_network import Network, on_wires
 from scripts.tools.chaos.report import write_report
 from scripts.tools.chaos.requirements import command as requirements
 from scripts.tools.chaos.rooms import meeting
-from scripts.tools.chaos.timeline import Sight, Timeline, freeze_history, in_background, poll_roles
+from scripts.tools.chaos.timeline import RoleSample, Timeline, freeze_history, in_background, poll_roles
 from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.workload import SPACE_RULES, Call, History, Worker, Workload
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
 from scripts.tools.measuring import measuring
 from scripts.tools.ports import free_ports
@@ -104,7 +104,7 @@ class Outcome:
 
     plan: Plan
     timeline: Timeline
-    diary: Diary
+    history: History
     verdict: Verdict
     figures: dict[str, Any]
 
@@ -114,33 +114,37 @@ class Outcome:
         return sorted(set(self.verdict.not_judged) - self.figures["not_injected"].keys())
 
 
-async def _watch(cluster: ProcessCluster, at: Field, sights: list[Sight]) -> None:
+async def _watch(cluster: ProcessCluster, nemesis: Nemesis, role_samples: list[RoleSample]) -> None:
     while True:
-        _note_ends(cluster, at)
-        for sight in await poll_roles(cluster, cluster):
-            sights.append(sight)
-            if sight.role == "leader":
-                at.leader = sight.member
+        _note_ends(cluster, nemesis)
+        for sample in await poll_roles(cluster, cluster):
+            role_samples.append(sample)
+            if sample.role == "leader":
+                nemesis.leader = sample.member
         await asyncio.sleep(WATCH_SECONDS)
 
 
-def _note_ends(cluster: ProcessCluster, at: Field) -> None:
+def _note_ends(cluster: ProcessCluster, nemesis: Nemesis) -> None:
     """Record a violation, once per process, for each member that exited while no fault had marked it as down."""
     for node in cluster:
-        if not node.alive and at.up(node.id) and (node.id, node.pid) not in at.ended:
-            at.ended.add((node.id, node.pid))
-            at.verdict.behaviour.append(f"{node.id} exited with status {node.exit_status}: {node.tail(5)}")
+        if not node.alive and nemesis.up(node.id) and (node.id, node.pid) not in nemesis.ended:
+            nemesis.ended.add((node.id, node.pid))
+            nemesis.verdict.behaviour.append(
+                f"{node.id} exited with status {node.exit_status}: {node.tail(5)}"
+            )
 
 
-async def _report_progress(storm: Storm, at: Field, until: float) -> None:
+async def _report_progress(workload: Workload, nemesis: Nemesis, until: float) -> None:
     while True:
         await asyncio.sleep(PROGRESS_SECONDS)
         freeze_history()
         left = max(0.0, until - time.monotonic())
-        faults = len(at.struck)
-        held = "/".join(str(checker.resident_bytes(node) >> 20) if node.alive else "-" for node in at.cluster)
-        at.say(
-            f"  requests: {len(storm.diary.calls)}; faults: {faults}; memory: {held} MiB; {left:.0f} s left"
+        faults = len(nemesis.faults)
+        held = "/".join(
+            str(checker.resident_bytes(node) >> 20) if node.alive else "-" for node in nemesis.cluster
+        )
+        nemesis.say(
+            f"  requests: {len(workload.history.calls)}; faults: {faults}; memory: {held} MiB; {left:.0f} s left"
         )
 
 
@@ -160,17 +164,17 @@ def _limits(plan: Plan) -> dict[str, int]:
 
 @asynccontextmanager
 async def _cluster_of(
-    plan: Plan, ids: list[str], folder: Path, stage: Stage, receiver: Receiver
+    plan: Plan, ids: list[str], folder: Path, testbed: Testbed, receiver: Receiver
 ) -> AsyncIterator[tuple[ProcessCluster, Network]]:
     """Start the cluster, and yield it with the network that carries its peer and client traffic."""
     often = SNAPSHOT_ENTRIES if plan.seconds <= LONG_SECONDS else LONG_SNAPSHOT_ENTRIES
-    under = (*stage.under, *reduced_limits.command(_limits(plan)))
+    under = (*testbed.under, *reduced_limits.command(_limits(plan)))
     extra = {"snapshot_every_entries": often, "outbox": {"webhook_allow": [receiver.address]}}
     start = functools.partial(
-        running_cluster, folder, plan.members, spaces=[SPACE_RULES], extra=extra, environment_of=stage.environment_of
+        running_cluster, folder, plan.members, spaces=[SPACE_RULES], extra=extra, environment_of=testbed.environment_of
     )  # fmt: skip
     if plan.network == "proxies":
-        async with start(under_of=lambda _: under) as cluster, on_wires(cluster, stage.names) as network:
+        async with start(under_of=lambda _: under) as cluster, on_wires(cluster, testbed.names) as network:
             yield cluster, network
         return
     with spaces_for(ids) as spaces:
@@ -179,9 +183,9 @@ async def _cluster_of(
             yield cluster, spaces.network(cluster)
 
 
-async def _until_logged_in(cluster: ProcessCluster, people: Sequence[Person]) -> None:
+async def _until_logged_in(cluster: ProcessCluster, people: Sequence[Worker]) -> None:
     async def are_logged_in() -> bool:
-        return all(person.user_id for person in people)
+        return all(worker.user_id for worker in people)
 
     await cluster.wait_until(are_logged_in, LOG_IN_SECONDS, "the clients cannot log in")
 
@@ -198,42 +202,42 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     plan = replace(plan, faults=tuple(name for name in plan.faults if name not in omitted))
     assert plan.faults, f"none of these faults can be injected: {omitted}"
     verdict = Verdict()
-    storm = Storm(Diary(), plan.seed, plan.people / plan.operations_per_second)
-    storm.settle_seconds = plan.settle_seconds or math.inf
+    workload = Workload(History(), plan.seed, plan.people / plan.operations_per_second)
+    workload.settle_seconds = plan.settle_seconds or math.inf
     rng = random.Random(f"storm {plan.seed}")
     receiver = Receiver("127.0.0.1" if plan.network == "proxies" else HERE, free_ports(1)[0], folder)
     connector = aiohttp.TCPConnector(limit=0)
     ids = [f"n{number + 1}" for number in range(plan.members)]
     async with contextlib.AsyncExitStack() as stack:
-        stage = stack.enter_context(stage_for(folder, ids, [FAULTS[name] for name in plan.faults]))
+        testbed = stack.enter_context(testbed_for(folder, ids, [FAULTS[name] for name in plan.faults]))
         session = await stack.enter_async_context(aiohttp.ClientSession(connector=connector))
-        cluster, network = await stack.enter_async_context(_cluster_of(plan, ids, folder, stage, receiver))
-        at = Field(
+        cluster, network = await stack.enter_async_context(_cluster_of(plan, ids, folder, testbed, receiver))
+        nemesis = Nemesis(
             cluster,
             network,
             rng,
             receiver=receiver,
-            stage=stage,
+            testbed=testbed,
             verdict=verdict,
             events={name: kind.event for name, kind in FAULTS.items()},
             one_at_a_time=not plan.overlapping,
         )
-        storm.up = at.up
-        storm.short_of_disk_space = at.short_of_disk_space
-        storm.abused = at.abused
+        workload.up = nemesis.up
+        workload.short_of_disk_space = nemesis.short_of_disk_space
+        workload.abused = nemesis.abused
         urls = {node.id: network.api_url(node.id) for node in cluster}
         direct = {node.id: node.url for node in cluster}
-        people: list[Person] = [
-            RawPerson(storm, f"raw{number}", session, urls)
+        people: list[Worker] = [
+            HttpWorker(workload, f"raw{number}", session, urls)
             if number % 2
-            else LibraryPerson(storm, f"lib{number}", direct)
+            else LibraryWorker(workload, f"lib{number}", direct)
             for number in range(plan.people)
         ]
         passes = PassLoad(cluster, session, plan.seed)
-        sights: list[Sight] = []
-        began = at.began
+        role_samples: list[RoleSample] = []
+        began = nemesis.began
         async with (
-            in_background(_watch(cluster, at, sights)),
+            in_background(_watch(cluster, nemesis, role_samples)),
             consuming(cluster, urls, receiver, plan.seed) as consumers,
         ):
             async with (
@@ -241,78 +245,80 @@ async def run(plan: Plan, folder: Path) -> Outcome:
                 meeting(cluster, plan.seconds, verdict),
                 asyncio.TaskGroup() as tasks,
             ):
-                for person in people:
-                    tasks.create_task(person.work())
+                for worker in people:
+                    tasks.create_task(worker.work())
                 if await passes.set_up():
-                    tasks.create_task(passes.work(storm.stopping))
+                    tasks.create_task(passes.work(workload.stopping))
                 else:
                     verdict.errors.append("the set-up of the passes failed")
                 await _until_logged_in(cluster, people)
                 await asyncio.sleep(plan.warm_seconds)
-                before = {node.id: checker.footing(node) for node in cluster}
+                before = {node.id: checker.resource_usage(node) for node in cluster}
                 until = time.monotonic() + plan.seconds
-                async with in_background(_report_progress(storm, at, until)):
-                    not_injected = omitted | await inject_until(at, plan, until)
+                async with in_background(_report_progress(workload, nemesis, until)):
+                    not_injected = omitted | await inject_until(nemesis, plan, until)
                 await asyncio.sleep(plan.warm_seconds)
-                storm.stopping.set()
+                workload.stopping.set()
             ended = time.monotonic()
-            for person in people:
-                if isinstance(person, LibraryPerson):
-                    await person.close()
-            at.say("The load has ended; checking the results")
-            calls = list(storm.diary.calls)
-            await checker.keys_again(cluster, storm, session, rng, verdict)
+            for worker in people:
+                if isinstance(worker, LibraryWorker):
+                    await worker.close()
+            nemesis.say("The load has ended; checking the results")
+            calls = list(workload.history.calls)
+            await checker.check_idempotency(cluster, workload, session, rng, verdict)
             await consumers.catch_up(plan.catch_up_seconds)
         await checker.check_digests(cluster, verdict)
-        await checker.last_lists(cluster, storm, session, verdict)
+        await checker.final_reads(cluster, workload, session, verdict)
         await passes.check(verdict)
         checker.check_processes(cluster, verdict)
         memory_mib = await checker.check_leaks(cluster, before, verdict)
         if plan.settle_seconds:
             await checker.check_archive(cluster, _limits(plan), verdict)
-    checker.check_client_history(storm.diary.operations, verdict)
-    verdict.safety += consumers.check(storm.diary.operations)
-    verdict.behaviour += storm.diary.strange
-    verdict.checked |= {"paid_bookings": passes.bookings, "archive_reads": storm.diary.looks_back}
+    checker.check_client_history(workload.history.operations, verdict)
+    verdict.safety += consumers.check(workload.history.operations)
+    verdict.behaviour += workload.history.violations
+    verdict.checked |= {"paid_bookings": passes.bookings, "archive_reads": workload.history.archive_reads}
     verdict.not_judged += not_injected
     # Exclude the warm-up, when all clients register at once.
     measured = [call for call in calls if call.began >= until - plan.seconds]
-    healthy = service.on_healthy_nodes(measured, at.struck, plan.members)
-    under_abuse = service.honest(measured, at.struck)
+    healthy = service.on_healthy_nodes(measured, nemesis.faults, plan.members)
+    under_abuse = service.honest(measured, nemesis.faults)
     service.check_availability(healthy, under_abuse, verdict)
-    figures = _figures(calls, at) | consumers.figures() | _pace(plan, storm.diary, until)
+    figures = _figures(calls, nemesis) | consumers.figures() | _pace(plan, workload.history, until)
     figures["memory_mib"] = memory_mib
     figures["not_injected"] = not_injected
     figures["latency_judged"] = False  # Only `--requirements` judges latency.
-    figures["in_quiet"] = service.without_faults(measured, at.struck).figures()
+    figures["in_quiet"] = service.without_faults(measured, nemesis.faults).figures()
     figures["healthy"] = healthy.figures()
     figures["honest"] = {kind: served.figures() for kind, served in under_abuse.items()}
-    timeline = Timeline(nodes=ids, began=began, ended=ended, calls=calls, struck=at.struck, sights=sights)
-    return Outcome(plan, timeline, storm.diary, verdict, figures)
+    timeline = Timeline(
+        nodes=ids, began=began, ended=ended, calls=calls, faults=nemesis.faults, role_samples=role_samples
+    )
+    return Outcome(plan, timeline, workload.history, verdict, figures)
 
 
-def _figures(calls: list[Call], at: Field) -> dict[str, Any]:
-    struck = at.struck
+def _figures(calls: list[Call], nemesis: Nemesis) -> dict[str, Any]:
+    faults = nemesis.faults
     errors = Counter(f"{call.kind}: {call.result}" for call in calls if not call.answered)
     return {
         "requests": len(calls),
-        "faults": dict(Counter(fault.kind for fault in struck)),
+        "faults": dict(Counter(fault.kind for fault in faults)),
         **service.availability(calls),
         "late": service.late(calls),
         "latency_ms": service.spread([call.seconds for call in calls if call.answered]),
-        "after_kill_of_leader": service.spread(service.recoveries(calls, struck, service.LEADER_GONE)),
-        "after_silence_of_leader": service.spread(service.recoveries(calls, struck, service.LEADER_SILENT)),
-        "after_handing_over": service.spread(service.recoveries(calls, struck, service.HANDED_OVER)),
+        "after_kill_of_leader": service.spread(service.recoveries(calls, faults, service.LEADER_GONE)),
+        "after_silence_of_leader": service.spread(service.recoveries(calls, faults, service.LEADER_SILENT)),
+        "after_handing_over": service.spread(service.recoveries(calls, faults, service.HANDED_OVER)),
         "errors": dict(errors.most_common(20)),
-        "heavy_requests": dict(at.heavy_requests),
-        "heavy_cancellations": at.heavy_cancellations,
-        "returns": service.returns(calls, at.returns),
+        "heavy_requests": dict(nemesis.heavy_requests),
+        "heavy_cancellations": nemesis.heavy_cancellations,
+        "returns": service.catch_ups(calls, nemesis.catch_ups),
     }
 
 
-def _pace(plan: Plan, diary: Diary, until: float) -> dict[str, Any]:
+def _pace(plan: Plan, history: History, until: float) -> dict[str, Any]:
     """Return the requested operation rate and the median rate actually achieved per second."""
-    rates = [diary.asked[second] for second in range(int(until - plan.seconds) + 1, int(until))]
+    rates = [history.asked[second] for second in range(int(until - plan.seconds) + 1, int(until))]
     return {
         "clients": plan.people,
         "asked_per_second_wanted": plan.operations_per_second,
@@ -467,7 +473,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     with tempfile.TemporaryDirectory(prefix="deskraft-chaos-") as folder:
         outcome = asyncio.run(run(plan, Path(folder)))
     result = {**outcome.verdict.figures(), "plan": asdict(outcome.plan), **outcome.figures}
-    records.save_run(given.report, outcome.diary.operations, result)
+    records.save_run(given.report, outcome.history.operations, result)
     if given.record:
         recorded.keep(result)
         recorded.redraw()

@@ -1,6 +1,6 @@
-"""The context in which faults are injected and recorded.
+"""The nemesis, as Jepsen calls it: the part of a chaos run that injects faults and records them.
 
-A fault is a coroutine that takes the `Field` (cluster, network and random generator) and a duration. It records its actions for
+A fault is a coroutine that takes the `Nemesis` (cluster, network and random generator) and a duration. It records its actions for
 the timeline chart, and marks the members that it takes down, so that requests to them do not count against availability. Each
 fault also repairs its own damage, even if the run is cancelled.
 """
@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from scripts.tools.chaos.consumers import Receiver
-from scripts.tools.chaos.faults.stage import FaultSetupError, Stage
+from scripts.tools.chaos.faults.testbed import FaultSetupError, Testbed
 from scripts.tools.chaos.narration import say
 from scripts.tools.chaos.proxy_network import Network
 from scripts.tools.chaos.verdict import Verdict
@@ -38,7 +38,7 @@ ABUSES = (
 
 
 @dataclass
-class Struck:
+class InjectedFault:
     """The record of one injected fault. Times are monotonic seconds."""
 
     kind: str
@@ -49,7 +49,7 @@ class Struck:
     down: bool = False  # Whether the affected members could not serve.
 
 
-class Return(NamedTuple):
+class CatchUp(NamedTuple):
     """The timeline of a member's catch-up from a backlog, in monotonic seconds.
 
     The backlog is complete at `quiet_at`, the member restarts at `started_at`, and it has caught up at `caught_up_at`.
@@ -62,33 +62,33 @@ class Return(NamedTuple):
 
 
 @dataclass
-class Field:
+class Nemesis:
     """The cluster and network that faults act on, and the record of the injected faults."""
 
     cluster: ProcessCluster
     network: Network
     rng: random.Random
-    struck: list[Struck] = field(default_factory=list)
+    faults: list[InjectedFault] = field(default_factory=list)
     # For each member, the number of active faults that excuse it from responding.
     down: dict[str, int] = field(default_factory=dict)
-    returns: list[Return] = field(default_factory=list)
+    catch_ups: list[CatchUp] = field(default_factory=list)
     leader: str = ""  # The leader's id, as last seen by the status poller.
     receiver: Receiver | None = None  # The webhook receiver process.
-    stage: Stage = field(default_factory=Stage)
+    testbed: Testbed = field(default_factory=Testbed)
     # (member id, pid) of the unexpected exits that have already been reported.
     ended: set[tuple[str, int]] = field(default_factory=set)
     verdict: Verdict = field(default_factory=Verdict)  # Faults add the violations that they observe.
     # Successful requests of the heavy faults and the floods of reads, counted by method and path.
     heavy_requests: Counter[str] = field(default_factory=Counter)
     heavy_cancellations: int = 0  # Number of bookings that the heavy faults' requests cancelled.
-    events: dict[str, str] = field(default_factory=dict)  # The `Kind.event` of each kind to announce.
+    events: dict[str, str] = field(default_factory=dict)  # The `FaultKind.event` of each kind to announce.
     one_at_a_time: bool = False  # Whether a fault must leave all other members running.
     began: float = field(default_factory=time.monotonic)
 
     @property
     def injected(self) -> set[str]:
         """The kinds of the faults so far."""
-        return {fault.kind for fault in self.struck}
+        return {fault.kind for fault in self.faults}
 
     def say(self, text: str) -> None:
         """Print an event with the time since the load began."""
@@ -104,7 +104,7 @@ class Field:
         return any(
             each.kind in ("disk-full", "disks-full")
             and (not each.ended or now < each.ended + DISK_SPACE_NOTICED_SECONDS)
-            for each in self.struck
+            for each in self.faults
         )
 
     def abused(self) -> bool:
@@ -113,7 +113,7 @@ class Field:
         """
         return any(
             each.kind in ABUSES and each.kind not in HEAVY and not each.ended
-            for each in reversed(self.struck)
+            for each in reversed(self.faults)
         )
 
     def victim(self, *, leader: bool | None = None) -> NodeProcess:
@@ -128,7 +128,9 @@ class Field:
         return self.rng.choice((leading if leader else others) or nodes)
 
     @contextmanager
-    def striking(self, kind: str, *members: str, down: bool = True, event: str = "") -> Iterator[Struck]:
+    def injecting(
+        self, kind: str, *members: str, down: bool = True, event: str = ""
+    ) -> Iterator[InjectedFault]:
         """Announce a fault, record it for the duration of the `with` block, and mark its members as down if `down` is set.
 
         `event` replaces the kind's usual sentence.
@@ -136,23 +138,23 @@ class Field:
         if event := event or self.events.get(kind, ""):
             names = (f"{member} (the leader)" if member == self.leader else member for member in members)
             self.say(f"{kind}: {event.format(' and '.join(names))}")
-        struck = Struck(kind, members, time.monotonic(), led=self.leader in members, down=down)
-        self.struck.append(struck)
+        injected = InjectedFault(kind, members, time.monotonic(), led=self.leader in members, down=down)
+        self.faults.append(injected)
         if down:
             for member in members:
                 self.down[member] = self.down.get(member, 0) + 1
         try:
-            yield struck
+            yield injected
         finally:
-            struck.ended = time.monotonic()
+            injected.ended = time.monotonic()
             if down:
                 for member in members:
                     self.down[member] -= 1
 
 
-async def again(at: Field, nodes: list[NodeProcess]) -> None:
+async def ensure_running(nemesis: Nemesis, nodes: list[NodeProcess]) -> None:
     """Start any of `nodes` that are not running, and wait until all of them are ready."""
     for node in nodes:
         if not node.alive:
             node.start()
-    await at.cluster.wait_until_ready(nodes, READY_SECONDS, indexed=True)
+    await nemesis.cluster.wait_until_ready(nodes, READY_SECONDS, indexed=True)

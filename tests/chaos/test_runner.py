@@ -10,7 +10,7 @@ import pytest
 from scripts.tools.chaos import records
 from scripts.tools.chaos.faults import FAULTS
 from scripts.tools.chaos.report import write_report
-from scripts.tools.chaos.storm import Outcome, Plan, line, main, run
+from scripts.tools.chaos.runner import Outcome, Plan, line, main, run
 from scripts.tools.seeds import seed_of_run
 
 pytestmark = pytest.mark.timeout(400)
@@ -20,7 +20,9 @@ pytestmark = pytest.mark.timeout(400)
 @pytest.mark.usefixtures("real_hashing")
 def test_short_chaos_run_finds_no_violation(tmp_path: Path) -> None:
     """Any kind of fault may be injected. The seed is printed."""
-    _storm(Plan(seconds=45.0, seed=seed_of_run(), every_seconds=4.0, operations_per_second=150.0), tmp_path)
+    _run_and_check(
+        Plan(seconds=45.0, seed=seed_of_run(), every_seconds=4.0, operations_per_second=150.0), tmp_path
+    )
 
 
 def test_chaos_run_with_only_leadership_transfer_is_checked_and_writes_report(tmp_path: Path) -> None:
@@ -73,7 +75,7 @@ def test_nodes_survive_a_fault_of_their_host(tmp_path, fault, overlapping):
 @pytest.mark.nightly
 @pytest.mark.usefixtures("real_hashing")
 def test_chaos_run_passes_with_faulty_identity_provider(tmp_path: Path) -> None:
-    _storm(
+    _run_and_check(
         Plan(
             seconds=1.0,
             faults=("provider",),
@@ -97,7 +99,7 @@ def test_chaos_run_passes_when_archiving_to_damaged_archive(tmp_path: Path) -> N
         operations_per_second=60.0,
         settle_seconds=30.0,
     )
-    _storm(plan, tmp_path)
+    _run_and_check(plan, tmp_path)
 
 
 @pytest.mark.nightly
@@ -105,13 +107,13 @@ def test_chaos_run_passes_when_archiving_to_damaged_archive(tmp_path: Path) -> N
 @pytest.mark.parametrize("fault", ["heavy-member", "heavy-administrator"])
 def test_heavy_user_chaos_fault_sends_waitlist_joins_and_mass_cancellations(tmp_path, fault):
     plan = Plan(seconds=1.0, faults=(fault,), seed=1, overlapping=False, operations_per_second=30.0)
-    figures = _storm(plan, tmp_path).figures
+    figures = _run_and_check(plan, tmp_path).figures
     assert figures["heavy_requests"]["POST /api/v1/waitlist"] == 20
     assert figures["heavy_cancellations"] >= 480
     assert figures["honest"][fault]["asked"]
 
 
-def _storm(plan: Plan, tmp_path: Path) -> Outcome:
+def _run_and_check(plan: Plan, tmp_path: Path) -> Outcome:
     outcome = _run_and_report(plan, tmp_path)
     assert outcome.verdict.ok, outcome.verdict.failures
     return outcome
@@ -120,14 +122,14 @@ def _storm(plan: Plan, tmp_path: Path) -> Outcome:
 def _run_and_report(plan: Plan, tmp_path: Path) -> Outcome:
     outcome = asyncio.run(run(plan, tmp_path))
     print(line(outcome))
-    assert outcome.timeline.struck
-    assert {fault.kind for fault in outcome.timeline.struck} <= set(FAULTS)
+    assert outcome.timeline.faults
+    assert {fault.kind for fault in outcome.timeline.faults} <= set(FAULTS)
     write_report(tmp_path, outcome, line(outcome))
     assert (tmp_path / "timeline.png").stat().st_size > 20_000
     assert outcome.verdict.headline in (tmp_path / "report.html").read_text(encoding="utf-8")
     path = tmp_path / "history.jsonl"
-    records.write(path, outcome.diary.operations)
-    again = records.read(path)
-    assert again == outcome.diary.operations, "a history comes back from its file as it was"
+    records.write(path, outcome.history.operations)
+    reread = records.read(path)
+    assert reread == outcome.history.operations, "a history comes back from its file as it was"
     assert main(["--judge", str(path)]) == 0
     return outcome
