@@ -63,7 +63,7 @@ HER_WEEKDAYS = (1, 2, 3)
 HER_ROOM = "M1"
 HER_MEETING = "Design weekly"
 CUSTOMER_NAME = "Marta Ross"
-# The customer's visits: days ago, the first hour, and the length in hours. No time repeats, so she has no habit.
+# The customer's visits: days ago, the first hour, and the length in hours. No time repeats, so the page finds no habit.
 CUSTOMER_VISITS = ((16, 15, 3), (9, 10, 2), (5, 17, 1), (2, 14, 2))
 ROOMS_FREE_FOR = timedelta(hours=3)  # No sample meeting takes a room this soon after the demo starts.
 GUESTS = ("Helen Moore", "Igor Savin", "Tom Becker", "Lena Karimova")
@@ -84,7 +84,7 @@ class Visit(NamedTuple):
 async def furnish(servers: Sequence[str], login: str, password: str, team_password: str = "") -> None:
     """Log in as the administrator and create the sample data that is still missing. Raise `DeskraftError` on failure.
 
-    `team_password` is for the employee and her team; it is random if omitted. To finish an interrupted run, pass the same one.
+    `team_password` is for the sample employee and the teammates; it is random if omitted. To finish an interrupted run, pass the same one.
     """
     async with AsyncClient(servers) as client, AsyncClient(servers) as employee:
         await client.login(login, password)
@@ -240,7 +240,7 @@ def _customer_visits(others: list[Visit], now: datetime) -> Iterator[Visit]:
 
 
 def _habit(space: Space, now: datetime) -> Iterator[Visit]:
-    """Yield the sample employee's past days at her desk, and today's, which lasts until after `now` while the space is open."""
+    """Yield the sample employee's past days at the usual desk, and today's, which lasts until after `now` while the space is open."""
     midnight = now.replace(hour=0, minute=0, second=0, microsecond=0)
     for days in range(-DAYS_BACK, 1):
         day = midnight + timedelta(days)

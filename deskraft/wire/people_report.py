@@ -35,7 +35,7 @@ class FlatRateView(Struct, frozen=True):
     space_id: str
     group: Annotated[
         GroupNameView | None,
-        Meta(description="The group whose policy exempts the member; null for her own policy."),
+        Meta(description="The group whose policy exempts the member; null for a personal policy."),
     ]
 
 

@@ -1,6 +1,6 @@
 """Presents the booking of a person who has left as a visit that ended early.
 
-When staff free her seat, the booking's status and its event say "cancelled". The visit took place, so emails, push messages,
+When staff free the seat, the booking's status and its event say "cancelled". The visit took place, so emails, push messages,
 chats and calendars show it as they show an early end.
 """
 

@@ -144,9 +144,9 @@ async def _waiting_and_an_administrator(
     assert code is not None and not settings.confirmed
     await bob.people.confirm_address(code[1])
     start = _in(days=2)
-    hers = await ann.book("hq", "A1", start)
+    booking_of_ann = await ann.book("hq", "A1", start)
     await bob.wait_for("hq", "A1", starts_at=start)
-    await ann.cancel(hers.id)
+    await ann.cancel(booking_of_ann.id)
     promoted = await mail(server, "bob@example.com", "Место ваше")
     assert promoted.event["METHOD"] == "REQUEST" and "UTC+3" in promoted.body("plain")
     (his,) = [each async for each in bob.history()]

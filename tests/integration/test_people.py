@@ -116,7 +116,7 @@ async def test_login_throttling_survives_leader_kill(cluster: ProcessCluster) ->
             assert code == "too-many-attempts" or time.monotonic() > delayed_until, (node.id, code)
         known = {**body, "device_token": tokens["device_token"]}
         assert (await ann.request("POST", f"{others[1].url}/api/v1/auth/login", known))[0] == 200, (
-            "her own device"
+            "the user's own device"
         )
         assert (await ann.request("GET", f"{others[0].url}/api/v1/me"))[0] == 200
 

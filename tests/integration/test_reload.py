@@ -37,7 +37,7 @@ async def test_secret_rotation_keeps_users_logged_in(tmp_path: Path) -> None:
             await late.login("ada", "a long pass phrase")
             secret.write_text(f"{NEW_SECRET_LINE}\n", encoding="utf-8")
             await reload_by_signal(cluster, "secret")
-            assert (await late.me()).login == "ada", "her token was made by the line that is left"
+            assert (await late.me()).login == "ada", "Ada's token was made by the line that is left"
         assert await third.terminate() == 0
         third.start()
         await cluster.wait_until_ready()

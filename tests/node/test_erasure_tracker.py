@@ -66,7 +66,7 @@ async def trio(skipped_waits: None, tmp_path: Path, monkeypatch: pytest.MonkeyPa
 async def test_erased_user_leaves_no_trace_in_any_file(trio: Trio) -> None:
     """Idle members purge their journals and old snapshots, and a member that was down purges its files before it reports ready."""
 
-    async def she(command: Command, session_id: str = "s-wal") -> None:
+    async def as_walburga(command: Command, session_id: str = "s-wal") -> None:
         outcome = await trio.members["n1"].execute(
             command,
             scope="u-17" if session_id else "login:walburga",
@@ -79,9 +79,9 @@ async def test_erased_user_leaves_no_trace_in_any_file(trio: Trio) -> None:
 
     await trio.start()
     await trio.bootstrapped()
-    await she(RegisterUser("u-17", "Walburga", "walburga", "argon2-of-her"), session_id="")
-    await she(OpenSession("s-wal", "u-17", "argon2-of-her", "", 10**10), session_id="")
-    await she(SetNotifications("wally@example.org", "ru", (), 0))
+    await as_walburga(RegisterUser("u-17", "Walburga", "walburga", "argon2-of-her"), session_id="")
+    await as_walburga(OpenSession("s-wal", "u-17", "argon2-of-her", "", 10**10), session_id="")
+    await as_walburga(SetNotifications("wally@example.org", "ru", (), 0))
     await trio.equal()
     for member in trio.members.values():
         while await member.write_snapshot(10.0) < member.applied_index:
@@ -90,7 +90,7 @@ async def test_erased_user_leaves_no_trace_in_any_file(trio: Trio) -> None:
     for node_id in ("n1", "n2", "n3"):
         kinds = {name.partition("-")[0] for name, _ in traces(trio.folder / node_id)}
         assert kinds == {"journal", "snapshot"}, "the search finds what is there"
-    await she(EraseAccount("argon2-of-her"))
+    await as_walburga(EraseAccount("argon2-of-her"))
     for node_id in ("n1", "n2"):
         folder = trio.folder / node_id
         await wait_until(partial(forgotten_in, folder), f"{node_id} has forgotten somebody")

@@ -167,7 +167,7 @@ def test_deputy_booking_uses_limits_and_zones_of_represented_user() -> None:
     rules = SpaceRules("hq", policy=Policy(live_bookings=1), zones=(ZoneRules("attic", ("founders",)),))
     assert world.set_rules(rules).ok
     assert world.do(ChangeGroup("founders", ("bob",), ()), session="s-root").ok
-    assert book_for(world).code == "reserved", "he may sit there, and she may not"
+    assert book_for(world).code == "reserved", "the deputy may sit there, but the owner may not"
     assert world.do(ChangeGroup("founders", ("ann",), ("bob",)), session="s-root").ok
     assert book_for(world).ok
     assert book_for(world, "b2", "A2", FREE_CELL + HOUR).code == "too-many-live"

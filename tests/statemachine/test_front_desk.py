@@ -328,7 +328,7 @@ def test_waitlisted_user_gets_seat_when_staff_cancels_or_moves_booking() -> None
     assert world.state.waitlist.by_id["w1"].status == "promoted"
     assert world.cancel("bw", user="bob").ok
     assert world.do(JoinWaitlist("w2", world.booking("bv")), session="s-ann").ok
-    assert world.cancel("b1", user="bob").ok, "she is served"
+    assert world.cancel("b1", user="bob").ok, "Ann gets the seat"
     assert world.cancel("bv", user="bob").ok
     assert world.book("b2", user="bob").ok
     assert world.do(JoinWaitlist("w3", world.booking("bu")), session="s-ann").ok
@@ -420,7 +420,7 @@ def test_released_no_shows_are_indexed_by_day() -> None:
     assert book_for(world).ok
     assert book_for(world, booking_id="b2", seat="A2").ok
     assert book_for(world, booking_id="b3", seat="A3").ok
-    assert world.cancel("b3", user="ann").ok, "before it has begun: the seat was never hers"
+    assert world.cancel("b3", user="ann").ok, "before it has begun: the seat was never Ann's"
     world.now_ms = FREE_CELL * 300_000 + 10 * 60_000
     assert world.cancel("b2", user="bob").code == "booking-cancelled"
     assert list(world.state.bookings.ended_early) == [f"{FREE_CELL // 288}:hq"]

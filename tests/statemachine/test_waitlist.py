@@ -71,7 +71,7 @@ def test_cancellation_gives_seat_to_waitlisted_user_in_same_log_entry() -> None:
 
 
 def test_newly_waitlisted_user_cannot_overtake_earlier_user_who_became_eligible() -> None:
-    """The seat stays free while the first waiter is blocked. Once unblocked, she gets it ahead of a user who joins later."""
+    """The seat stays free while the first waiter is blocked. Once unblocked, that waiter gets it ahead of a user who joins later."""
     world = World()
     world.booked("b1", user="bob")
     join_waitlist(world, "w1")

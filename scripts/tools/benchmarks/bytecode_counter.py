@@ -40,7 +40,7 @@ from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 from deskraft.statemachine.state import State
 
 NOW_MS = int(datetime(2026, 11, 22, 12, tzinfo=UTC).timestamp() * 1000)
-LONG_HISTORY = 40  # The bookings that one person gets before her long history is counted.
+LONG_HISTORY = 40  # The bookings that one person gets before the long history is counted.
 PEOPLE = 6
 DAYS = 1
 FIRST = datetime(2026, 11, 24, 5, tzinfo=UTC)  # 08:00 in Moscow, two days after the replica's clock.
@@ -293,7 +293,7 @@ async def _round(site: _Site, people: list[str], number: int) -> None:
 
 
 async def _long_history(site: _Site, token: str) -> None:
-    """Give one person many coming bookings in the office, and read her history."""
+    """Give one person many coming bookings in the office, and read that person's history."""
     for number in range(LONG_HISTORY):
         day, slot = divmod(number, 10)
         place = {"space_id": "office", "seat_id": "S0", "starts_at": _at(DAYS + day, 30 * slot)}

@@ -241,12 +241,14 @@ async def test_delegate_can_book_list_and_move_bookings_for_user_until_revoked(n
     assert (await expect_ok(await node.get("/api/v1/me/export", alice)))["deputies"] == [persons["bob"]]
     booking = await expect_ok(await node.post("/api/v1/bookings", wish, bob), 201)
     assert booking["user_id"] == alice_id
-    hers = f"/api/v1/bookings?user_id={alice_id}"
-    assert [each["id"] for each in (await expect_ok(await node.get(hers, bob)))["items"]] == [booking["id"]]
+    alice_bookings = f"/api/v1/bookings?user_id={alice_id}"
+    assert [each["id"] for each in (await expect_ok(await node.get(alice_bookings, bob)))["items"]] == [
+        booking["id"]
+    ]
     await expect_problem(await node.get(f"/api/v1/bookings?user_id={bob_id}", alice), 403, "forbidden")
     await expect_ok(await node.post(f"/api/v1/bookings/{booking['id']}/move", {"seat_id": "A2"}, bob))
     assert (await node.put(DEPUTIES, {"logins": []}, alice)).status == 204
-    await expect_problem(await node.get(hers, bob), 403, "forbidden")
+    await expect_problem(await node.get(alice_bookings, bob), 403, "forbidden")
     await expect_problem(await node.get(f"/api/v1/bookings/{booking['id']}", bob), 404, "booking-not-found")
 
 

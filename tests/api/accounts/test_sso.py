@@ -170,11 +170,11 @@ async def test_sso_only_mode_disables_passwords_but_prevents_admin_lockout(node:
         )
     await expect_problem(await node.delete(f"{LINKS}/corp", alice["token"]), 409, "last-way-in")
     await expect_problem(await node.delete(f"{SSO}/providers/corp", admin), 409, "last-way-in")
-    her = f"/api/v1/admin/users/{alice['id']}"
-    assert (await node.post(f"{her}/promote", {}, admin)).ok
+    alice_path = f"/api/v1/admin/users/{alice['id']}"
+    assert (await node.post(f"{alice_path}/promote", {}, admin)).ok
     assert (await node.put(path, {"logins": ["alice"]}, admin)).ok
     for act in ("demote", "block"):
-        await expect_problem(await node.post(f"{her}/{act}", {}, admin), 409, "last-administrator")
+        await expect_problem(await node.post(f"{alice_path}/{act}", {}, admin), 409, "last-administrator")
     # Alice is not in the provider's admin group, but keeps her role as the break-glass admin.
     assert await Visitor(node).log_in() == "ok"
     assert (await node.put(path, {"logins": []}, (await node.tokens("alice"))["access_token"])).ok

@@ -144,7 +144,7 @@ async def test_waitlist_promotion_sends_one_email(post: Post) -> None:
     cancelled, booked = await post.do(CancelBooking("b2", ""), "root")
     assert (cancelled.recipient, booked.recipient) == ("bob@example.com", "ann@example.com")
     assert booked.message["Subject"].startswith("Booked: "), (
-        "she has not asked to hear of promotions, but of bookings"
+        "the user subscribed to bookings, not to promotions"
     )
 
 

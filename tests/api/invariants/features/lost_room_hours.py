@@ -58,7 +58,8 @@ class LostRoomHours(Machine):
     def _settle(self):
         """Note what each meeting has lost, refund the meetings that are over, and compare the balances.
 
-        Lost time that has passed stays lost. An outage can be entered after the fact, but a closure begins with the running slot.
+        Past time stays refundable even if its outage or closure is removed.
+        An outage can be entered after the fact, but a closure begins with the running slot.
         """
         self.cluster.finish_deferred_work()
         for _, meeting in self._current():
