@@ -18,10 +18,11 @@ from deskraft.api.core.routing.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
-from deskraft.api.core.views.hidden_zones import is_hidden
 from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.statemachine.booking.decision import Violation
+from deskraft.statemachine.booking.hidden_seats import hiding_zone
+from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_ROOM_CAPACITY
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
@@ -99,9 +100,10 @@ async def search(context: RequestContext, _: None) -> web.Response:
         except ApiError as refusal:
             refusals.append(refusal)
             continue
-        if not criteria.has(state, space.id, room.seat_id) or is_hidden(
-            state, reader_id, space.id, room.seat_id
-        ):
+        if not criteria.has(state, space.id, room.seat_id):
+            continue
+        # An administrator's token without the role sees a hidden room, but gets a member's offers.
+        if hiding_zone(state, closed_zones(state, reader_id, space.id), space.id, room.seat_id):
             continue
         slots = -(-query.get("minutes", USUAL_MINUTES) // space.slot_minutes)
         spends_pass = pass_filter(state, space, start_cell, slots, purpose, now_ms)

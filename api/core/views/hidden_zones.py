@@ -1,4 +1,4 @@
-"""Visibility of seats in hidden zones, which are shown only to the groups that may use them."""
+"""Visibility of seats in hidden zones, which are shown only to the groups that may use them, staff and administrators."""
 
 from __future__ import annotations
 
@@ -18,6 +18,16 @@ def spaces_with_hidden_zones(state: State, space_ids: Iterable[str]) -> list[str
     ]
 
 
+def zones_hidden_from(state: State, reader_id: str, space_id: str) -> frozenset[str]:
+    """Return the names of the space's zones that are hidden from the reader. The reader id "" is an anonymous user.
+
+    An administrator sees every zone, even through a token that lacks the role and so may not book there.
+    """
+    if reader_id in state.accounts.administrators:
+        return frozenset()
+    return frozenset(name for name, zone in closed_zones(state, reader_id, space_id).items() if zone.hidden)
+
+
 class HiddenZones:
     """The zones in the given spaces that are hidden from one reader. The reader id "" is an anonymous user."""
 
@@ -28,8 +38,7 @@ class HiddenZones:
         self.zones = frozenset(
             (space_id, name)
             for space_id in space_ids
-            for name, zone in closed_zones(state, reader_id, space_id).items()
-            if zone.hidden
+            for name in zones_hidden_from(state, reader_id, space_id)
         )
 
     def has_seat(self, space_id: str, seat_id: str) -> bool:

@@ -18,13 +18,13 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.content import FOR_EVER, Content
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response, raw_json_response
+from deskraft.api.core.views.hidden_zones import zones_hidden_from
 from deskraft.api.core.views.serializers import is_retired, space_etag, space_view
 from deskraft.api.spaces.spaces.availability import ALL_SEATS, DayPages, Wanted
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
-from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_CONDITIONS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Attribute, Space
@@ -117,16 +117,16 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
     """Lists the spaces oldest first. Retired spaces are omitted."""
     state, reader_id = await context.read_optional_user_id()
     cache = context.services.response_cache
-    closed = {
-        space_id: tuple(closed_zones(state, reader_id, space_id))
+    hidden = {
+        space_id: zones_hidden_from(state, reader_id, space_id)
         for space_id, rules in state.spaces.rules.items()
         if rules.zones
     }
     seats_of = context.query.get("seats_of")
-    # Users with the same closed zones see the same list, so they share a cache entry.
+    # Users with the same hidden zones see the same list, so they share a cache entry.
     cache_key = (
         "spaces",
-        tuple(closed.items()),
+        tuple(hidden.items()),
         seats_of and frozenset(state.spaces.by_id.keys() & seats_of),
     )
     content = cache.get(cache_key, state.changes.of(SPACES), state.now_ms)
@@ -138,7 +138,7 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
                 continue
             # If the caller's groups changed while this task was suspended, the list no longer matches its cache key and must
             # not be cached for other users.
-            is_cacheable &= closed.get(space.id, ()) == tuple(closed_zones(state, reader_id, space.id))
+            is_cacheable &= hidden.get(space.id, frozenset()) == zones_hidden_from(state, reader_id, space.id)
             view = space_view(space, state, reader_id, with_seats=seats_of is None or space.id in seats_of)
             until_ms = min([until_ms, *(int(outage.ends_at.timestamp() * 1000) for outage in _outages(view))])
             views.append(pre_encoded(view))

@@ -18,6 +18,7 @@ from deskraft.api.app import API_ROUTES
 from deskraft.api.core.problems import TYPE_PREFIX
 from tests.api.conftest import CONFIG, HOOK_URL, bootstrap_cluster, serving
 from tests.api.support.accounts import id_of
+from tests.api.support.bookings import create_booking
 from tests.api.support.callers import (
     ADMIN,
     ATTENDEE,
@@ -30,8 +31,10 @@ from tests.api.support.callers import (
     place,
     set_up_callers,
 )
+from tests.api.support.events import listen
 from tests.api.support.paths import BOOKINGS, REQUIRED_QUERIES, WEEK
 from tests.api.support.rooms import VERA
+from tests.api.support.spaces import reserve_attic
 
 EVERYBODY = {OWNER, DEPUTY, ATTENDEE, MEMBER, STAFF, OTHER_STAFF, ADMIN, PLAIN_TOKEN}
 FRONT_DESK = {STAFF, ADMIN}
@@ -154,6 +157,19 @@ TABLE = [
     only(ALL_STAFF, "POST /api/v1/admin/passes/stop-plan", DAYS),
 ]
 
+# Who finds the seat A1 in a read while its zone is hidden. An administrator's plain token sees it, but is not offered it.
+SEE_HIDDEN = FRONT_DESK | {PLAIN_TOKEN}
+HIDDEN_SEAT_TABLE = {
+    "/api/v1/spaces": SEE_HIDDEN,
+    "/api/v1/spaces/hq": SEE_HIDDEN,
+    "/api/v1/spaces/hq/availability?date=2026-12-01": SEE_HIDDEN,
+    "/api/v1/spaces/hq/now": SEE_HIDDEN,
+    "/api/v1/spaces/hq/seats/A1/day?date=2026-12-01": SEE_HIDDEN,
+    "/api/v1/spaces/hq/qr?seat_id=A1": SEE_HIDDEN,
+    "/api/v1/events?after=0&type=deskraft.space": SEE_HIDDEN,
+    f"/api/v1/suggestions?{AT_NOON}": FRONT_DESK,
+}
+
 # These parts of a path name something public, a node, or a secret that is itself the permission.
 NOBODYS = {"space_id", "seat_id", "provider", "id", "index", "link", "key", "secret"}
 # These requests name an invitee, or a date of the series in their path.
@@ -197,6 +213,28 @@ def expected_result(row: Row, caller: str) -> str:
 async def test_only_the_listed_callers_succeed(callers, row):
     results = {caller: await result_of(callers, caller, row) for caller in sorted(EVERYBODY)}
     assert results == {caller: expected_result(row, caller) for caller in EVERYBODY}
+
+
+async def test_only_the_listed_callers_see_a_hidden_seat(callers):
+    await reserve_attic(callers.node, hidden=True)
+    for path, expected in HIDDEN_SEAT_TABLE.items():
+        responses = {caller: await callers.node.get(path, token) for caller, token in callers.tokens.items()}
+        seeing = {
+            caller for caller, response in responses.items() if re.search(r"\bA1\b", await response.text())
+        }
+        assert seeing == expected, path
+        if PLAIN_TOKEN in seeing and (etag := responses[PLAIN_TOKEN].headers.get("ETag")):
+            again = await callers.node.get(path, callers.tokens[MEMBER], If_None_Match=etag)
+            assert again.status == responses[MEMBER].status, path
+
+
+async def test_stream_names_a_hidden_seat_to_a_plain_token_but_not_to_a_member(callers):
+    admin = await reserve_attic(callers.node, hidden=True)
+    display = await listen(callers.node, callers.tokens[PLAIN_TOKEN], "?type=deskraft.seat.state")
+    member = await listen(callers.node, callers.tokens[MEMBER], "?type=deskraft.seat.state")
+    for seat_id in ("A1", "A2"):
+        await create_booking(callers.node, admin, seat_id=seat_id, user_id=callers.ids["bob"])
+    assert [(await stream.event())["subject"][-2:] for stream in (display, member)] == ["A1", "A2"]
 
 
 async def test_invited_administrators_plain_token_sees_a_meeting_as_an_attendee_does(callers):

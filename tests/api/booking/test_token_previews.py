@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from tests.api.conftest import expect_problem
 from tests.api.support.accounts import id_of, scoped_token
-from tests.api.support.paths import BOOKINGS
+from tests.api.support.bookings import TOMORROW, post_booking
+from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.spaces import first_seat_slots, reserve_attic
 
 
 @pytest.fixture
@@ -38,3 +41,14 @@ async def test_token_is_told_the_cancellation_deadline_that_binds_it(office, tok
         refund = await office.get(f"{booking}/refund", caller)
         assert bool(listed.get("cancel_by")) == (refund["if_cancelled"] is None) == (caller == token)
     assert (await office.node.post(f"{booking}/cancel", None, token)).status == 409
+
+
+async def test_hidden_room_is_shown_as_reserved_and_neither_offered_nor_booked(node):
+    admin, alice = await reserve_attic(node, hidden=True), await node.user()
+    token = await scoped_token(node, admin, "bookings:read", "bookings:write")
+    assert (await node.patch(f"{HQ}/seats/A1", {"kind": "room", "capacity": 4}, admin)).ok
+    assert set(await first_seat_slots(node, TOMORROW, token, "hq")) == {"reserved"}
+    path = f"/api/v1/rooms?date={TOMORROW}&time=10:00&explain=true"
+    offers = [await (await node.get(path, caller)).text() for caller in (token, alice, admin)]
+    assert offers[0] == offers[1] != offers[2]
+    await expect_problem(await post_booking(node, token), 422, "unknown-seat")
