@@ -10,6 +10,7 @@ The file is readable only by its owner and is replaced atomically (`private_file
 from __future__ import annotations
 
 import os
+from codecs import BOM_UTF8
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -133,7 +134,7 @@ class Logins:
         except OSError as error:
             raise LoginsError(f"{self._path}: cannot be read: {error.strerror}") from None
         try:
-            return msgspec.json.decode(data, type=_File).logins
+            return msgspec.json.decode(data.removeprefix(BOM_UTF8), type=_File).logins
         except msgspec.DecodeError:
             raise LoginsError(f"{self._path}: damaged; delete it and log in again") from None
 

@@ -236,6 +236,8 @@ def test_stored_session_is_not_sent_to_other_server(shell: Shell, node: FakeNode
     assert result.exit_code == 1
     assert "not logged in" in result.stderr
     assert shell.file.read_text() == kept
+    shell.file.write_text(kept, encoding="utf-8-sig")
+    assert "not logged in" in shell("history", "--server", free_url()).stderr
     shell.file.write_text("{")
     result = shell("history")
     assert (result.exit_code, "damaged; delete it and log in again" in result.stderr) == (2, True)

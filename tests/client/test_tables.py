@@ -223,7 +223,7 @@ def test_import_saves_an_earlier_answer_about_a_column_by_its_heading(
     node.on(IMPORT, ok(NOTHING | {"reading": reading}))
     file, answers = tmp_path / "staff.csv", tmp_path / "answers.json"
     file.write_text("Home,Office\n")
-    answers.write_text('{"column-email": "#2"}')
+    answers.write_text('{"column-email": "#2"}', encoding="utf-8-sig")
     stdout_of(deskraft("import", "people", str(file), "--add-only", "--answers", str(answers)))
     assert (node.asked(IMPORT)[-1].body["update"], '"Office"' in answers.read_text()) == (False, True)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from codecs import BOM_UTF8
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
@@ -58,7 +59,7 @@ def chat_error(body: bytes, url: str) -> ChatError:
         parsed = _Body(body.strip().decode())
     else:
         try:
-            parsed = msgspec.json.decode(body, type=_Body)
+            parsed = msgspec.json.decode(body.removeprefix(BOM_UTF8), type=_Body)
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
             return ChatError()
     nested = parsed.error if isinstance(parsed.error, str) else parsed.error.message

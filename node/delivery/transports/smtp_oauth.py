@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 import time
+from codecs import BOM_UTF8
 
 import aiohttp
 import msgspec
@@ -73,7 +74,7 @@ class AccessTokens:
         except (aiohttp.ClientError, OSError, ValueError) as error:
             raise TokenError(f"the token endpoint cannot be reached: {str(error) or 'no answer'}") from None
         try:
-            issued = msgspec.json.decode(body, type=_Response, strict=False)
+            issued = msgspec.json.decode(body.removeprefix(BOM_UTF8), type=_Response, strict=False)
         except (msgspec.DecodeError, UnicodeDecodeError):
             issued = _Response()
         if response.ok and issued.access_token:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+from codecs import BOM_UTF8
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
@@ -135,7 +136,8 @@ async def test_security_log_verification_detects_tampering_but_allows_erasure_an
 async def test_cli_verifies_exported_security_log(node: Node, tmp_path: Path) -> None:
     await node.user()
     lines, file = msgspec.json.Encoder().encode_lines((await evidence(node))[0]), tmp_path / "log"
-    for text, status in ((lines, 0), (lines.replace(b"127.0.0.1", b"127.0.0.2"), 1), (b"{}", 2)):
+    altered = lines.replace(b"127.0.0.1", b"127.0.0.2")
+    for text, status in ((lines, 0), (BOM_UTF8 + lines, 0), (altered, 1), (b"{}", 2)):
         file.write_bytes(text)
         assert CliRunner().invoke(main, ["security-log", "verify", str(file)]).exit_code == status
 

@@ -71,7 +71,7 @@ TOO_DEEP = (422, "invalid-body") if sys.version_info >= (3, 14) else (400, "brok
         (b'{"login": NaN, "password": "x"}', 400, "broken-json"),
         (b'{"login": Infinity, "password": "x"}', 400, "broken-json"),
         (b'{"login": 1, "password"', 400, "broken-json"),
-        (b'\xef\xbb\xbf{"login": "alice", "password": "x"}', 400, "broken-json"),
+        (b'\xef\xbb\xbf{"login": "alice"}', 422, "invalid-body"),
         (b'{"login": "\xff", "password": "x"}', 400, "broken-json"),
         (b'{"login": "\\ud800", "password": "x"}', 400, "broken-json"),
         (b'{"\\ud800": "x"}', 422, "invalid-body"),
@@ -95,6 +95,13 @@ async def test_malformed_or_invalid_json_body_is_rejected(
 ) -> None:
     for path in (LOGIN, "/api/v1/auth/register"):
         await expect_problem(await node.post(path, body), status, code)
+
+
+async def test_body_with_byte_order_mark_is_the_same_request(node: Node) -> None:
+    alice, body = await node.user(), '{"seat": "A1", "date": "2026-12-01", "time": "10:00"}'
+    marked = await node.post("/book", body.encode("utf-8-sig"), alice, Idempotency_Key="k")
+    plain = await node.post("/book", body.encode(), alice, Idempotency_Key="k")
+    assert (marked.status, await marked.json()) == (201, await plain.json())
 
 
 async def test_oversized_body_is_413_whether_plain_chunked_or_gzipped(node: Node) -> None:

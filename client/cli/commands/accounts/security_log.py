@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from codecs import BOM_UTF8
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -157,8 +158,8 @@ def verify(file: Path | None, kept: Path | None) -> None:
     from deskraft.client.admin import security_log as checks
 
     try:
-        receipts = [msgspec.json.decode(kept.read_bytes(), type=SecurityReceiptView)] if kept else []
-        records = msgspec.json.Decoder(SecurityRecordView).decode_lines(file.read_bytes() if file else b"")
+        receipts = [msgspec.json.decode(_json_in(kept), type=SecurityReceiptView)] if kept else []
+        records = msgspec.json.Decoder(SecurityRecordView).decode_lines(_json_in(file) if file else b"")
     except (OSError, ValueError) as error:
         context.fail(f"not an export or a receipt of the security log: {error}")
     if file is None:
@@ -189,3 +190,7 @@ def _write(path: Path, data: bytes) -> None:
     with context.saving(path), PrivateFile(path) as private:
         private.write(data)
         private.publish()
+
+
+def _json_in(file: Path) -> bytes:
+    return file.read_bytes().removeprefix(BOM_UTF8)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -95,7 +96,8 @@ def with_saved_answers(options: ReadOptions, file: Path | None) -> ReadOptions:
     if file is None:
         return options
     try:
-        saved = msgspec.json.decode(file.read_bytes(), type=dict[str, str]) if file.exists() else {}
+        data = file.read_bytes() if file.exists() else b"{}"
+        saved = msgspec.json.decode(data.removeprefix(BOM_UTF8), type=dict[str, str])
         # The confirmation to block many people holds for one import only.
         lasting = saved | {key: choice for key, choice in options.answers.items() if choice != "block"}
         if lasting != saved:
