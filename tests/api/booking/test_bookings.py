@@ -393,3 +393,12 @@ async def test_invalid_list_query_parameter_returns_422(node: Node, query: str, 
     for path in (BOOKINGS, "/history"):
         problem = await expect_problem(await node.get(f"{path}?{query}", token), 422, "invalid-parameter")
         assert name == problem["parameter"]
+
+
+async def test_short_booking_refuses_a_name_that_two_seats_have(node: Node) -> None:
+    admin = await node.admin()
+    for seat_id in ("A1", "A2"):
+        assert (await node.patch(f"/api/v1/admin/spaces/hq/seats/{seat_id}", {"label": "Booth"}, admin)).ok
+    response = await node.post("/book", {"seat": "booth", "date": "2026-12-01", "time": "10:00"}, admin)
+    problem = await expect_problem(response, 422, "invalid-body")
+    assert problem["errors"] == [{"pointer": "/seat", "detail": "matches several seats: A1, A2"}]

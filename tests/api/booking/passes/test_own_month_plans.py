@@ -150,6 +150,12 @@ async def test_raised_plan_serves_the_waitlist(sold):
     assert await sold.totals("drawn_ahead") == [12]
 
 
+async def test_plan_that_starts_later_serves_the_waitlist(hourly):
+    await hourly.post("/api/v1/waitlist", hourly.place(APRIL, slots=2), hourly.alice, 201)
+    await hourly.grant(10, **MONTHLY, starts_on=hourly.day(APRIL))
+    assert await hourly.totals("drawn_ahead") == [2]
+
+
 async def test_blocked_member_draws_on_no_later_month(sold):
     await sold.grant(10, **PLAN, group_id="team")
     assert (await sold.node.post(f"/api/v1/admin/users/{sold.alice_id}/block", {}, sold.admin)).ok
