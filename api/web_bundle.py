@@ -19,32 +19,37 @@ import json
 import posixpath
 import re
 from collections.abc import Iterable, Mapping
+from functools import cache
 from typing import Any
 
 import rcssmin
 import rjsmin
 
+# `re` finds a pattern that begins with a literal much faster, so these patterns check the line's start behind their first word.
 _IMPORT = re.compile(
-    r'^import (?:\{(?P<names>[^}]*)\}|\* as (?P<whole>\w+)|(?P<default>\w+)) from "(?P<path>[^"]+)"(?: with \{[^}]*\})?;$',
+    r'import(?<=^import) (?:\{(?P<names>[^}]*)\}|\* as (?P<whole>\w+)|(?P<default>\w+)) from "(?P<path>[^"]+)"(?: with \{[^}]*\})?;$',
     re.MULTILINE,
 )
 _EXPORT = re.compile(
-    r"^export (?P<default>default )?(?P<what>(?:async )?(?:function|class|const) (?P<name>\w+))?",
+    r"export(?<=^export) (?P<default>default )?(?P<what>(?:async )?(?:function|class|const) (?P<name>\w+))?",
     re.MULTILINE,
 )
-_MODULE_WORDS = re.compile(r"^(?:import|export)\b.*", re.MULTILINE)
-_EXPORT_ALL = re.compile(r'^export \* from "(?P<path>[^"]+)";$', re.MULTILINE)
-# Matches a backtick or brace in JavaScript code, or a whole comment, string or regex, inside which those characters are ignored.
+_EXPORT_ALL = re.compile(r'export(?<=^export) \* from "(?P<path>[^"]+)";$', re.MULTILINE)
+_MODULE_WORDS = re.compile(r"\n((?:import|export)\b.*)")
+# Matches a backtick, brace or slash in JavaScript code, or a whole comment or string, inside which those characters are ignored.
+# Each alternative begins with a literal, for the same reason.
 _CODE_TOKEN = re.compile(
     r"""
-      //[^\n]* | /\*.*?\*/                                      # a comment
-    | "(?:[^"\\\n]|\\.)*" | '(?:[^'\\\n]|\\.)*'                 # a string
-    | (?:[(,=:\[!&|?;>]|\breturn|(?<=\{))\s*
-      /(?![/*])(?:[^/\\\[\n]|\\.|\[(?:[^\]\\\n]|\\.)*\])+/      # a regular expression, where no division can be
-    | [`{}]
+      //[^\n]* | /\*.*?\*/
+    | "[^"\\\n]*(?:\\.[^"\\\n]*)*"
+    | '[^'\\\n]*(?:\\.[^'\\\n]*)*'
+    | ` | \{ | \} | /
     """,
     re.VERBOSE | re.DOTALL,
 )
+_REGEX_LITERAL = re.compile(r"/(?:[^/\\\[\n]|\\.|\[(?:[^\]\\\n]|\\.)*\])+/", re.DOTALL)
+# Matches the end of code that no division can follow.
+_BEFORE_REGEX = re.compile(r"(?:[(,=:\[!&|?;>]|\breturn|(?<=\{))\s*\Z")
 _TEMPLATE_TOKEN = re.compile(r"\\.|`|\$\{", re.DOTALL)
 _HIDDEN = re.compile(r"`#(\d+)#`")
 _QUOTED = re.compile(r'"([\w.-]+)"')
@@ -108,8 +113,8 @@ class Bundle:
         reexports = [f"...{self._needed(path, other)}" for other in _EXPORT_ALL.findall(body)]
         exported: dict[str, str] = {}
         body = _EXPORT.sub(lambda found: _exported(found, exported), _EXPORT_ALL.sub("", body))
-        if left := _MODULE_WORDS.search(body):
-            raise BundleError(f"{path}: {left[0]}")
+        if left := _MODULE_WORDS.search(f"\n{body}"):
+            raise BundleError(f"{path}: {left[1]}")
         pairs = (name if name == value else f"{name}: {value}" for name, value in exported.items())
         self._bodies[path] = _minified(f"{body}\nreturn {{ {', '.join([*reexports, *pairs])} }};", templates)
         self._waiting.pop()
@@ -191,6 +196,8 @@ def _hide_templates(script: str) -> tuple[str, list[str]]:
             code.append(f"{script[copied : token.start()]}`#{len(templates)}#`")
             templates.append(script[token.start() : position])
             copied = position
+        elif token[0] == "/":
+            position = _end_of_slash(token)
     return "".join([*code, script[copied:]]), templates
 
 
@@ -207,7 +214,17 @@ def _end_of_template(script: str, start: int) -> int:
             braces += 1
         elif token[0] == "}":
             braces -= 1
+        elif token[0] == "/":
+            position = _end_of_slash(token)
     raise BundleError(f"a template literal does not end: `{script[start : start + 40]}")
+
+
+def _end_of_slash(slash: re.Match[str]) -> int:
+    """Return the position after the regular expression that this slash begins, or after the slash if it divides."""
+    literal = _REGEX_LITERAL.match(slash.string, slash.start())
+    if literal and _BEFORE_REGEX.search(slash.string, slash.pos, slash.start()):
+        return literal.end()
+    return slash.end()
 
 
 def with_styles(script: str, styles: str) -> str:
@@ -233,6 +250,7 @@ def _resolved(path: str, relative: str) -> str:
     return posixpath.normpath(posixpath.join(posixpath.dirname(path), relative))
 
 
+@cache
 def _name(path: str) -> str:
     """Return the JavaScript variable name for the module at `path`."""
     return re.sub(r"\W", "_", path.partition(".")[0])
