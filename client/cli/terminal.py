@@ -13,10 +13,13 @@ import os
 import re
 import sys
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 import click
-from rich.console import Console, ConsoleOptions, RenderableType
-from rich.segment import Segment
+
+if TYPE_CHECKING:
+    from rich.console import Console, ConsoleOptions, RenderableType
+    from rich.segment import Segment
 
 PIPE_COLUMNS = 200  # The width used for a pipe, where the default of 80 columns would truncate tables.
 
@@ -53,19 +56,22 @@ def tolerate_encoding() -> None:
             reconfigure(errors="backslashreplace")
 
 
-class _Console(Console):
-    """A Rich console that escapes control characters in all rendered text. `console` also disables markup, so `[/x]` prints literally."""
-
-    def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
-        for segment in super().render(renderable, options):
-            yield segment if segment.control else segment._replace(text=printable(segment.text))
-
-
 def console() -> Console:
     """Create a console for the current standard output. It is not cached, because tests and pipes replace the stream."""
+    from rich.console import Console  # A node imports this module too, and never needs Rich.
+
+    class EscapingConsole(Console):
+        """Escapes control characters in all rendered text. Markup is disabled below, so `[/x]` prints literally."""
+
+        def render(
+            self, renderable: RenderableType, options: ConsoleOptions | None = None
+        ) -> Iterable[Segment]:
+            for segment in super().render(renderable, options):
+                yield segment if segment.control else segment._replace(text=printable(segment.text))
+
     plain = bool(os.environ.get("NO_COLOR"))
-    probe = _Console(highlight=False, emoji=False, markup=False)
+    probe = EscapingConsole(highlight=False, emoji=False, markup=False)
     columns = None if probe.is_terminal or "COLUMNS" in os.environ else PIPE_COLUMNS
-    return _Console(
+    return EscapingConsole(
         highlight=False, emoji=False, markup=False, width=columns, color_system=None if plain else "auto"
     )

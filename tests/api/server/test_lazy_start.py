@@ -49,6 +49,6 @@ async def test_first_requests_share_one_build_of_the_document_off_the_loop(
 
 
 @pytest.mark.system
-def test_importing_the_server_loads_no_password_dictionary() -> None:
-    code = "import sys, deskraft.console, deskraft.api.server.process; assert 'zxcvbn' not in sys.modules"
+def test_importing_the_server_loads_neither_password_dictionaries_nor_rich() -> None:
+    code = "import sys, deskraft.console, deskraft.api.server.process; assert not {'zxcvbn', 'rich'} & sys.modules.keys()"
     subprocess.run([sys.executable, "-c", code], check=True)
