@@ -87,13 +87,23 @@ class Joining:
     out: Path | None
     learner: bool | None
     is_learner: bool = False  # The role that `prepare` has chosen. `learner` is the option.
+    loses_vote: bool = False  # Whether the change takes a vote away, at least for a while.
     _folder: Folder | None = None
     _servers: str = ""
+    _keeps_disk: bool = False
+    _keeps_vote: bool = False
 
-    def prepare(self, explain: Callable[[Refused], None], *, is_new: bool = False) -> Cluster:
+    def prepare(
+        self,
+        explain: Callable[[Refused], None],
+        *,
+        is_new: bool = False,
+        moves_to: tuple[str, str] | None = None,
+    ) -> Cluster:
         """Check the folder's sources, choose the member's role, print both results, and return the cluster's status.
 
-        With `is_new`, a member that has never run gets a vote unless an option or its earlier folder denies it.
+        With `is_new`, a member that has never run gets a vote unless an option or its earlier folder denies it. `moves_to` has
+        the Raft and API addresses of a move.
         """
         cluster = context.run(self._read_cluster, explain)
         try:
@@ -106,7 +116,14 @@ class Joining:
                 f"No folder will be written for the host ({error}). To get one, give --config or --out.",
                 err=True,
             )
-        self._choose_role(cluster, is_new=is_new)
+        member = {member.id: member for member in cluster.members}.get(self.member_id)
+        has_run = member is not None and bool(member.incarnation)
+        # Neither adding a member again nor moving it to its own addresses changes the membership.
+        if member is not None and (is_new or moves_to == (member.raft, member.api)):
+            self._keeps_disk = has_run
+            self._keeps_vote = bool(member.voter)
+        self.loses_vote = self.member_id in _voters(cluster) and not self._keeps_vote
+        self._choose_role(_voters(cluster), is_new=is_new and not has_run)
         return cluster
 
     async def _read_cluster(self, client: Client) -> Cluster:
@@ -137,12 +154,13 @@ class Joining:
             folder.record_promotion()
         return folder
 
-    def _choose_role(self, cluster: Cluster, *, is_new: bool) -> None:
-        voters = _voters(cluster)
-        member = {member.id: member for member in cluster.members}.get(self.member_id)
-        has_run = member is not None and bool(member.incarnation)
+    def _choose_role(self, voters: set[str], *, is_new: bool) -> None:
+        if self._keeps_vote:
+            advice = " To make it a learner, remove it first." if self.learner else ""
+            terminal.echo(f"Role: {self.member_id} is a voter, and keeps voting.{advice}", err=True)
+            return
         was_learner = self._folder.was_learner if self._folder else None
-        if was_learner is None and is_new and not has_run:
+        if was_learner is None and is_new:
             was_learner = False
         is_guess = self.learner is None and was_learner is None and self.member_id not in voters
         self.is_learner = (
@@ -170,18 +188,25 @@ class Joining:
             context.show(changed, headline, *self._how_to_start_without_folder(raft, api))
             return
         command = f"deskraft node --config cluster.yml --id {self.member_id}"
+        data = "its existing data folder" if self._keeps_disk else "an empty data folder"
         context.show(
             msgspec.to_builtins(changed)
             | {"folder": str(written.path), "command": command, "lacking": written.lacking},
             headline,
-            f"Wrote {written.path}, which holds secrets. Copy it to the host, and run there, with an empty data folder:",
+            f"Wrote {written.path}, which holds secrets. Copy it to the host, and run there, with {data}:",
             f"  {command}",
             *(f"The host also needs {name}." for name in written.lacking),
-            "It stays a learner." if self.is_learner else "It votes when it has caught up.",
+            self._role_text(),
         )
 
+    def _role_text(self) -> str:
+        if self._keeps_vote:
+            return "It keeps voting."
+        return "It stays a learner." if self.is_learner else "It votes when it has caught up."
+
     def _how_to_start_without_folder(self, raft: str, api: str) -> Iterator[str]:
-        yield "Start it on its host with an empty folder, and copies of cluster.yml, the secret file and its certificates:"
+        data = "its existing data folder" if self._keeps_disk else "an empty folder"
+        yield f"Start it on its host with {data}, and copies of cluster.yml, the secret file and its certificates:"
         yield (
             f"  deskraft node --join {self._servers} --id {self.member_id} --raft {raft} --api {api} "
             f"--data-dir DIR --secret-file FILE --config cluster.yml{' --learner' if self.is_learner else ''}"
