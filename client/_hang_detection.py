@@ -76,7 +76,7 @@ class HangDetector:
     def __init__(self, servers: NodeSelection) -> None:
         self._servers = servers
         self._nodes: defaultdict[str, _Node] = defaultdict(_Node)
-        # Probes have their own connections, because the requests to a hung node may fill the transport's pool.
+        # Probes bypass the transport, because the requests to a hung node may hold all its connections.
         self._session: aiohttp.ClientSession | None = None
 
     async def close(self) -> None:

@@ -7,7 +7,6 @@ import socket
 from contextlib import suppress
 from dataclasses import dataclass
 
-RESPONSE = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"
 IDLE_PASS_SECONDS = 0.0001
 DELIVERY_SECONDS = 0.001  # The real time that loopback gets to deliver a packet.
 
@@ -24,6 +23,11 @@ class StandIn:
     is_hung: bool = False
     probes: int = 0
     calls: int = 0
+    status: int = 200
+    body: bytes = b"{}"
+
+    def response(self) -> bytes:
+        return b"HTTP/1.1 %d \r\nContent-Length: %d\r\n\r\n%b" % (self.status, len(self.body), self.body)
 
 
 class VirtualNetwork(selectors.DefaultSelector):
@@ -63,7 +67,7 @@ class VirtualNetwork(selectors.DefaultSelector):
         for connection, due_at in list(self._respond_at.items()):
             if due_at <= self.now:
                 del self._respond_at[connection]
-                connection.send(RESPONSE)
+                connection.send(self._sockets.get_key(connection).data.response())
         events = super().select(0)
         if not events and not self.busy_seconds:
             self.now = min([self.now + (timeout or 0), *self._respond_at.values()])
