@@ -64,13 +64,14 @@ def init(
 
     It creates the secret file if that is missing, and adds the backup key to it. The recovery key is printed once,
     on standard output, and is not stored. Backups cannot be restored without it, so keep it in two places outside the
-    cluster, such as on paper and in a password manager.
+    cluster, such as on paper and in a password manager. A plain > would empty an earlier key's file before this
+    command can refuse, so redirect the output as the example does.
 
     \b
     Examples:
       deskraft init --host 10.0.0.1 --host 10.0.0.2 --host 10.0.0.3 --registration invitation
       deskraft init
-      (umask 077; deskraft init > /media/stick/recovery.key)
+      (umask 077; test -s recovery.key && set -o noclobber; deskraft init > recovery.key)
       deskraft init --identity recovery.key
     """
     context.require_unix()

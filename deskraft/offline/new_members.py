@@ -18,7 +18,7 @@ from msgspec import structs
 from deskraft.client.cli import context
 from deskraft.client.cli.commands.cluster.addresses import split_host
 from deskraft.client.cli.commands.cluster.joining import FolderError
-from deskraft.member_folder import HOW_TO_START, MemberFolder, list_addresses
+from deskraft.member_folder import ADDRESSES, HOW_TO_START, MemberFolder, list_addresses
 from deskraft.node.backup.recovery import moved_members
 from deskraft.node.config.cluster_file import Config, NodeAddress, joined, member_address
 from deskraft.node.config.yaml_source import ConfigValueError
@@ -131,7 +131,7 @@ class NewMembers:
         }
 
     def describe(self) -> Iterator[str]:
-        """Yield lines that name the chosen members, and how they differ from the stored ones."""
+        """Yield lines that name the chosen members, how they differ from the stored ones, and the files that are replaced."""
         moved = moved_members(self._stored, self._config.nodes)
         members = self._config.initial_configuration.configuration.members
         learners = self._learners()
@@ -156,6 +156,15 @@ class NewMembers:
             yield TWO_VOTERS
             for id_ in sorted(self._listed - self._config.nodes.keys()):
                 yield f"If {id_} was being moved at that time, --members listed creates it too."
+        yield from self._replaced_files()
+
+    def _replaced_files(self) -> Iterator[str]:
+        for id_, folder in self._folders.items():
+            node = self._config.nodes[id_]
+            for path in sorted(folder.replaced_certificates(node.raft, node.api)):
+                yield f"REPLACES: {path}, the certificate of {id_}, and its key"
+        if self._out and (self._out / ADDRESSES).exists():
+            yield f"REPLACES: {self._out / ADDRESSES}, the list of the nodes' addresses"
 
     def half_written(self) -> str:
         """Return what a command says if it is interrupted while it writes the members' data into empty folders."""

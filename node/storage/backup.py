@@ -269,12 +269,14 @@ def restore_cluster(
     *,
     revoke_access: bool = False,
     choose_members: Callable[[Configuration, State], Config] | None = None,
+    confirm: Callable[[Config, datetime], None] = lambda *_: None,
     permit_leap: Callable[[State], TimeLeap | None] = lambda _: None,
 ) -> Restored:
     """Restore a backup as a new cluster: create the data directories of all members in cluster.yml.
 
     `revoke_access` revokes the calendar feeds and kiosks in the backup. `choose_members` gets the backup's members and state,
-    and returns the configuration to use in place of `config`. `permit_leap` returns the leap of log time to permit, if any.
+    and returns the configuration to use in place of `config`. `confirm` gets that configuration and the backup's time, and
+    may raise an exception to stop before anything is written. `permit_leap` returns the leap of log time to permit, if any.
 
     Raises StorageError or OSError. If a data directory is not empty, nothing is created.
     """
@@ -291,6 +293,7 @@ def restore_cluster(
             raise StorageError(
                 f"{folder} is not empty: a restore creates new nodes and never overwrites existing data"
             )
+    confirm(config, head.made_at)
     detail = f"from a backup of {head.made_at:%Y-%m-%d %H:%M:%S} UTC"
     access = access_in(state)
     if revoke_access:

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import threading
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 from click.testing import CliRunner, Result
@@ -22,6 +25,7 @@ from deskraft.node.raft.membership import Configuration, ConfigurationAt, Member
 from deskraft.node.storage import backup, delivered_data, snapshot_files
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
+from deskraft.offline import running_cluster
 from deskraft.statemachine.accounts.audit import rules as audit
 from scripts.tools.model.builders import World
 from tests.node.support.data_directories import KEY, SEGMENT_BYTES, directory_with_bookings
@@ -34,8 +38,8 @@ def members(*numbers: int, learner: int = 0) -> Configuration:
     return Configuration("f1", tuple(entries))
 
 
-def deskraft(command: str) -> Result:
-    return CliRunner().invoke(main, command.split(), catch_exceptions=False)
+def deskraft(command: str, typed: str = "") -> Result:
+    return CliRunner().invoke(main, command.split(), input=typed, catch_exceptions=False)
 
 
 @pytest.fixture(autouse=True)
@@ -43,6 +47,7 @@ def workstation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Work in the folder that `deskraft init` has filled for n1 to n3, with no node running."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("deskraft.offline.recover._refuse_running", lambda *_: None)
+    monkeypatch.setattr(running_cluster, "running_at", AsyncMock(return_value=[]))
     monkeypatch.setattr(
         recovery, "best_survivor", partial(recovery.best_survivor, segment_bytes=SEGMENT_BYTES)
     )
@@ -61,6 +66,7 @@ def restore(
     removed: tuple[str, ...] = (),
     evicted: bool = False,
     records: tuple[tuple[str, str, str], ...] = (),
+    typed: str = "",
 ) -> Result:
     world = World()
     world.booked()
@@ -73,7 +79,7 @@ def restore(
         world.state.audit.evict_one()
     head = backup.BackupHead("test", "n2", world.now_ms, world.state.index, 3, ConfigurationAt(2, stored))
     Path("backup").write_bytes(b"".join(backup.chunks(head, world.state.freeze(), [KEY.backup_key])))
-    return deskraft(f"cluster restore backup --identity key {options}")
+    return deskraft(f"cluster restore backup --identity key {options}", typed)
 
 
 def recover(stored: Configuration, survivors: tuple[int, ...], options: str = "") -> Result:
@@ -139,6 +145,59 @@ def test_stored_learner_stays_one_only_beside_three_or_five_voters(count: int, i
     assert restore(stored, "--members stored").exit_code == 0
     assert is_restored_learner(last, Path("data", last)) == is_learner
     assert not is_restored_learner("n1", Path("data/n1"))
+
+
+def let_n2_run(monkeypatch: pytest.MonkeyPatch, *, at_terminal: bool) -> None:
+    running_cluster.running_at.side_effect = lambda apis: [api for api in apis if api == "h2:8001"]
+    stdin = SimpleNamespace(isatty=lambda: at_terminal)
+    monkeypatch.setattr(running_cluster, "sys", SimpleNamespace(stdin=stdin))
+
+
+@pytest.mark.parametrize("options", ["", "--host n1=spare --out members"])
+def test_declined_restore_beside_running_node_writes_nothing(
+    monkeypatch: pytest.MonkeyPatch, options: str
+) -> None:
+    def tree() -> dict[Path, bytes | bool]:
+        return {
+            path: path.is_dir() or path.read_bytes() for path in Path().rglob("*") if path.name != "backup"
+        }
+
+    let_n2_run(monkeypatch, at_terminal=True)
+    before = tree()
+    result = restore(members(1, 2, 3), options, typed="n\n")
+    assert (result.exit_code, tree()) == (1, before)
+    assert "Nothing was changed" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("at_terminal", "options", "asks"),
+    [(True, "", True), (True, "--yes", False), (True, "--json", False), (False, "", False)],
+)
+def test_restore_beside_running_node_warns_and_asks_only_at_terminal(
+    monkeypatch: pytest.MonkeyPatch, at_terminal: bool, options: str, asks: bool
+) -> None:
+    let_n2_run(monkeypatch, at_terminal=at_terminal)
+    result = restore(members(1, 2, 3), options, typed="y\n")
+    assert (result.exit_code, "[y/N]" in result.stderr, Path("data/n2").exists()) == (0, asks, True)
+    assert "running at h2:8001" in result.stderr and "everything after 2027-01-15" in result.stderr
+
+
+def test_restore_onto_spare_host_asks_nothing_and_names_replaced_files(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    let_n2_run(monkeypatch, at_terminal=True)
+    before = files(Path("certs"))
+    result = restore(members(1, 2, 4), "--host n2=spare --out members")
+    assert (result.exit_code, result.stderr) == (0, "")
+    named = [os.path.relpath(path) for path in re.findall(r"REPLACES: (.+?),", result.stdout)]
+    assert named == ["certs/n2.pem", "members/addresses"]
+    assert {name for name, _ in before.items() - files(Path("certs")).items()} == {"n2.pem", "n2.key"}
+    assert "REPLACES" not in restore(members(1, 3, 4), "--members stored --out elsewhere").stdout
+
+
+def test_restore_drill_does_not_probe() -> None:
+    assert restore(members(1, 2, 3), "--drill").exit_code == 0
+    running_cluster.running_at.assert_not_called()
 
 
 def test_recovery_keeps_learner() -> None:

@@ -8,6 +8,7 @@ import time
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 from click.testing import CliRunner, Result
@@ -19,6 +20,7 @@ from deskraft.node.raft.membership import Configuration, ConfigurationAt, Member
 from deskraft.node.raft.time_leap import PERMIT_COMMAND, PERMIT_DAYS, leap_alarm
 from deskraft.node.storage import backup, snapshot_files
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
+from deskraft.offline import running_cluster
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.state import State
 from scripts.tools.model.builders import NOW_MS, World
@@ -42,6 +44,7 @@ def workstation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Work in a folder with cluster.yml and a backup that is 425 days old."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("deskraft.offline.recover._refuse_running", lambda *_: None)
+    monkeypatch.setattr(running_cluster, "running_at", AsyncMock(return_value=[]))
     monkeypatch.setattr(time, "time_ns", lambda: TODAY_MS * 1_000_000)
     assert deskraft("init --name test --host h1 --host h2 --host h3").exit_code == 0
     config = Path("cluster.yml")
