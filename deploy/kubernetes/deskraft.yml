@@ -1,10 +1,10 @@
 # Three nodes on Kubernetes. Validated against the API schemas; NOT run on a real cluster.
 # Push the image of deploy/docker to your registry and name it below. Then, in a copy of this folder outside the repository:
-#   deskraft init
-#   deskraft cluster certs init
-#   mv certs/ca.key ca.key      # it must not go into the cluster
-#   kubectl create secret generic deskraft --from-file=cluster.yml --from-file=secret --from-file=certs
-#   kubectl create secret generic deskraft-admin --from-literal=password='a long pass phrase'   # delete it after the first start
+#   deskraft init &&
+#   deskraft cluster certs init &&
+#   mv certs/ca.key ca.key &&   # it must not go into the cluster
+#   kubectl create secret generic deskraft --from-file=cluster.yml --from-file=secret --from-file=certs &&
+#   kubectl create secret generic deskraft-admin --from-literal=password='a long pass phrase' &&   # delete it after the first start
 #   kubectl apply --filename deskraft.yml
 # A change to this file restarts no pod. Replace the pods as docs/operating/upgrade.md says, under "On Kubernetes".
 # Changing `replicas` does not change the nodes. After a volume is lost: deskraft cluster replace POD.

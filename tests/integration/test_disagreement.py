@@ -23,6 +23,7 @@ from scripts.tools.cluster.cluster import (
     patched,
     running_cluster,
 )
+from tests.integration.support.proxies import installed
 
 # The nodes compare their rows often and keep a short log. SIGWINCH moves every booking to another seat, in memory only.
 FAULTY_NODE = """
@@ -50,6 +51,7 @@ systemctl() { echo "systemctl $1 ${2#*@}"; read -r; }
 on() { local id=$1; eval "${2//\/var\/lib\/deskraft/data}"; }
 each() { for node in n1 n2 n3; do "$1" $node "${@:2}"; done; }
 start() { systemctl start "$1"; }
+require_unready() { :; }
 wait_ready() { systemctl wait "$1"; }
 collect() { systemctl stop "$1"; mkdir -p saved; cp -r "data/$1" saved; }
 """
@@ -109,6 +111,7 @@ async def wait_until_copies_are_confirmed(cluster: ProcessCluster) -> None:
 
 @pytest.mark.timeout(300)
 async def test_runbook_finds_the_healthy_node_and_restores_its_state_everywhere(tmp_path):
+    installed("jq")
     runbook = (ROOT / "docs/operating/runbook.md").read_text(encoding="utf-8")
     section = runbook.partition("### Nodes disagree")[2].partition("\n#")[0]
     examine, replace = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
@@ -140,6 +143,12 @@ async def test_runbook_finds_the_healthy_node_and_restores_its_state_everywhere(
 
         _, report = await type_block(cluster, examine)
         assert re.findall(r"saved/(n\d) .*\n.*differs from the replayed state", report) == ["n1"]
+        await wait_for_alarm(cluster, "n1 and n3 (a copy of n1) against n2")
+
+        await cluster["n3"].terminate()
+        await type_block(cluster, replace.removesuffix("each wait_ready\n"))
+        assert cluster["n1"].running, "without n3, the majority needs n1"
+        cluster["n3"].start()
         await wait_for_alarm(cluster, "n1 and n3 (a copy of n1) against n2")
 
         status, output = await type_block(cluster, replace)

@@ -1,15 +1,31 @@
-"""The runbook's `each` follows the members of a real cluster, and warns if it cannot."""
+"""The runbook's shell functions follow a cluster's members, and protect its data and its majority."""
 
 from __future__ import annotations
 
 import asyncio
 import os
+import re
+import subprocess
 from pathlib import Path
+
+import pytest
 
 from deskraft.node.config.authority import Authority
 from scripts.tools.cluster.cluster import ROOT, running_cluster
 from scripts.tools.servers.proxies import certificates
 from tests.integration.support.proxies import installed
+
+# Hosts that report their node's state, and fail at any change. The operator's drill uses real ones.
+FAKE_HOSTS = """
+curl() { [[ $ANSWERING == *"${*: -1}"* ]]; }
+ssh() {
+  case "$*" in
+    root@h3*is-active*) echo "$N3_STATE" ;;
+    *is-active*) echo inactive ;;
+    *) echo "changed $1" >&2; return 255 ;;
+  esac
+}
+"""
 
 
 async def test_each_refreshes_members_despite_company_ca_or_warns(tmp_path: Path) -> None:
@@ -36,3 +52,57 @@ async def test_each_refreshes_members_despite_company_ca_or_warns(tmp_path: Path
     assert members == ["n1", "n2", "n3"]
     assert "may be out of date" in warnings
     assert f"{cluster['n3'].api}: curl:" in warnings
+
+
+@pytest.fixture
+def workstation(tmp_path: Path) -> Path:
+    for number in (1, 2, 3):
+        (tmp_path / f"members/n{number}/n{number}.data").mkdir(parents=True)
+    (tmp_path / "members/addresses").write_text("n1 h1:8001\nn2 h2:8001\nn3 h3:8001\n")
+    (tmp_path / "deskraft.deb").touch()
+    return tmp_path
+
+
+def changed_hosts(folder: Path, command: str, n3_state: str = "inactive", answering: str = "") -> list[str]:
+    """Run a command of the runbook, which must fail, and return the hosts that it tried to change."""
+    done = subprocess.run(
+        ["bash", "-c", f'{FAKE_HOSTS}. "$0"; {command}', ROOT / "deploy/runbook.sh"],
+        cwd=folder,
+        env={"PATH": os.environ["PATH"], "N3_STATE": n3_state, "ANSWERING": answering},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode
+    return re.findall(r"changed root@(\w+)", done.stderr)
+
+
+@pytest.mark.parametrize(("command", "first_host"), [("start n3", "h3"), ("start_all", "h1")])
+def test_restored_data_goes_only_to_stopped_nodes(workstation: Path, command: str, first_host: str) -> None:
+    for state in ("active", "activating", "deactivating", ""):
+        assert changed_hosts(workstation, command, state) == []
+    assert changed_hosts(workstation, command, answering="http://h3:8001/livez") == []
+    for state in ("inactive", "failed"):
+        assert changed_hosts(workstation, command, state) == [first_host]
+
+
+def test_ready_node_is_not_restarted_while_another_is_down(workstation: Path) -> None:
+    for data in list(workstation.glob("members/*/*.data")):
+        data.rmdir()
+    two = "http://h1:8001/readyz http://h2:8001/readyz"
+    assert changed_hosts(workstation, "start n1", answering=two) == []
+    assert changed_hosts(workstation, "start n3", answering=two) == ["h3"]
+    assert changed_hosts(workstation, "start n1", answering=f"{two} http://h3:8001/readyz") == ["h1"]
+
+
+def test_start_all_after_partial_failure_continues_with_missing_node(workstation: Path) -> None:
+    for node_id in ("n1", "n2"):
+        (workstation / f"members/{node_id}/{node_id}.data").rmdir()
+    two = "http://h1:8001/readyz http://h2:8001/readyz"
+    assert changed_hosts(workstation, "start_all", answering=two) == ["h3"]
+
+
+def test_failed_collect_keeps_earlier_copy(workstation: Path) -> None:
+    (workstation / "saved/n1").mkdir(parents=True)
+    assert changed_hosts(workstation, "collect n1") == ["h1"]
+    assert (workstation / "saved/n1").exists()

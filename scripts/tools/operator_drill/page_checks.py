@@ -9,11 +9,14 @@ from contextlib import suppress
 
 from deskraft.client.errors import DeskraftError, Refused
 from scripts.tools.operator_drill.hosts import BUILD, STRANGER, WORKSTATION, expect, wait
-from scripts.tools.operator_drill.runbook_runner import PASSWORD, Stage, query
+from scripts.tools.operator_drill.runbook_runner import PASSWORD, Stage, blocks_of, query
 
 RELEASE = BUILD / "release"
 THREE = (1, 2, 3)
 LATER = (4, 5, 6)  # The members' hosts once the first three have been given up.
+STOP_ALL = "each on 'systemctl stop deskraft@$id'"
+# The workstation's files that cannot be made again, or that the operator has edited.
+KEPT_FILES = "recovery.key certs/ca.key deskraft.nft /etc/prometheus/prometheus.yml"
 
 
 def _prepare(stage: Stage) -> None:
@@ -63,6 +66,8 @@ def _firewall(stage: Stage) -> None:
                     ports.append(port)
         return ports
 
+    stage.play(1)
+    stage.type("echo '# edited' >> deskraft.nft")
     stage.play()
     stage.hosts.shell(1, "systemctl restart nftables")  # Reload the firewall rules, as a reboot would.
     found = [open_to(number) for number in (2, WORKSTATION, STRANGER)]
@@ -81,6 +86,7 @@ def _open_files(stage: Stage) -> None:
 def _watch(stage: Stage) -> None:
     stage.play()
     wait(lambda: len(query("up==1")) == 3, "Prometheus does not see three nodes")
+    stage.type("echo '# edited' >> /etc/prometheus/prometheus.yml")
 
 
 def _backup(stage: Stage) -> None:
@@ -156,6 +162,9 @@ def _slow_member(stage: Stage) -> None:
 
 
 def _upgrade(stage: Stage) -> None:
+    stage.hosts.shell(2, "systemctl stop deskraft@n2")
+    expect("n2 is not ready" in stage.repeat(), "the upgrade restarts a node while another is down")
+    stage.type("on n2 'systemctl start deskraft@n2'; each wait_ready")
     before = stage.invocations()
     stage.play()
     expect(not stage.invocations() & before, "a node has not restarted")
@@ -176,6 +185,7 @@ def _skip_entry(stage: Stage) -> None:
     stage.hosts.shell(WORKSTATION, plant)
     log = "journalctl --unit 'deskraft@*'"
     wait(lambda: any("--skip" in stage.hosts.shell(i, log) for i in THREE), "no node names the entry")
+    wait(lambda: stage.type("each require_unready && echo down"), "a node stays ready")
     expect("step-skipped" in stage.play(), "the audit log lacks the skip")
     stage.hosts.shell(WORKSTATION, f"{rules}; cp /root/rules $rules; {uncache}")
 
@@ -192,8 +202,27 @@ def _after_new_hosts(fresh: tuple[int, ...], voters: tuple[int, ...]) -> Callabl
 def _restore(stage: Stage) -> None:
     stage.type("deskraft cluster backup latest.backup --force")
     stage.book()
+    # The first host of the list would accept its data, so `start_all` must check the others before it changes that one.
+    stage.type("on n3 'systemctl stop deskraft@n3'")
+    output = stage.repeat()
+    expect("will be lost" in output and "only to a stopped node" in output, f"no refusal in:\n{output}")
+    stage.type("test -e members/n3/n3.data; require_stopped n3")
+    stage.book(0)
     stage.booked.pop()  # This booking was made after the backup, so the restore loses it.
     _after_new_hosts(LATER, LATER)(stage)
+
+
+def _undo_restore(stage: Stage) -> None:
+    stage.type("deskraft cluster backup latest.backup --force")
+    stage.book()
+    before_restore = stage.booked.copy()
+    stage.booked.pop()
+    stage.type("\n".join([STOP_ALL, *blocks_of("restore")]))
+    stage.book()
+    expect("a node is running" in stage.repeat(), "the page changes a running cluster")
+    stage.type(STOP_ALL)
+    stage.play()
+    stage.booked = before_restore
 
 
 def _renumber(stage: Stage) -> None:
@@ -254,6 +283,7 @@ SITUATIONS: dict[str, Callable[[Stage], None]] = {
     "retire": _after_new_hosts((), LATER),
     "lost-majority": _after_new_hosts((5, 6), LATER),
     "restore": _restore,
+    "undo-restore": _undo_restore,
     "renumber": _renumber,
     "shut-down": _shut_down,
     "ansible": _ansible,
@@ -261,13 +291,22 @@ SITUATIONS: dict[str, Callable[[Stage], None]] = {
 
 
 def play(stage: Stage, page: str) -> None:
-    """Run one runbook page, then check that `cluster doctor` finds nothing, no booking is lost, and booking works.
+    """Run one runbook page twice. After each run, check that `cluster doctor` finds nothing, no booking is lost, and booking works.
 
     Raise `DrillError` on failure.
     """
     stage.open(page)
     SITUATIONS[page](stage)
     expect(not stage.left, f"{len(stage.left)} blocks were not played")
-    if page != "shut-down":
-        stage.healthy()
-        stage.book()
+    if page == "shut-down":
+        return
+    stage.healthy()
+    stage.book()
+    if page == "ansible":  # Its situation includes the second run.
+        return
+    checksums = f"sha256sum {KEPT_FILES} || true"
+    before = stage.type(checksums)
+    stage.repeat()
+    expect(stage.type(checksums) == before, f"the second run has changed one of {KEPT_FILES}")
+    stage.healthy()
+    stage.book()

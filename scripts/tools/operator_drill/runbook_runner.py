@@ -53,6 +53,10 @@ class Stage:
         # `bash -e` ignores a failure in the middle of `a && b`, so page_checks.py also checks each page's outcome.
         return "".join(map(self.type, now))
 
+    def repeat(self) -> str:
+        """Type all of the page's blocks, going on after failures as a terminal does. Return their output and errors."""
+        return self.type(f"set +e +o pipefail; exec 2>&1\n{''.join(blocks_of(self.page))}true")
+
     def type(self, commands: str) -> str:
         """Run the commands in a new shell on the operator's workstation, and return their output."""
         begin = f"cd /{FOLDER}; export DESKRAFT_PASSWORD={shlex.quote(self.admin_password)}; test ! -e members || . /usr/share/deskraft/runbook.sh"
