@@ -83,7 +83,7 @@ def clone(folder: Path, names: set[str]) -> dict[str, int]:
     command.chmod(0o755)
     stamp = "import environment as e, json; e.STAMP.write_text(json.dumps([e._fingerprint(), 'test']))"
     subprocess.run([PYTHON / "python3", "-c", stamp], cwd=folder / "scripts", check=True)
-    names_of_ports = [f"{kind}00{number}" for kind in "78" for number in range(1, 5)]
+    names_of_ports = [f"{kind}00{number}" for kind in "78" for number in range(1, 7)]
     return dict(zip(names_of_ports, free_ports(len(names_of_ports)), strict=True))
 
 
@@ -130,6 +130,11 @@ class Reader:
         assert found, f"nothing like {pattern} was said"
         return str(found[-1])
 
+    def interrupt(self) -> None:
+        """Press Ctrl-C in the newest terminal, and close it once its command has ended."""
+        self._windows[-1].interrupt()
+        self._windows.pop().close()
+
     def close(self) -> None:
         """Close all terminals in reverse order, so that the one running the cluster closes last."""
         for window in reversed(self._windows):
@@ -146,7 +151,7 @@ class Reader:
     def type(self, window: Terminal, block: Block) -> None:
         """Type a shell block into the terminal line by line, and record unexpected exit statuses."""
         command = ""
-        for line in filter(None, block.text.replace("\\\n", " ").splitlines()):
+        for line in filter(None, block.text.replace("\\\n", " ").replace("&&\n", "&& ").splitlines()):
             command += line + "\n"
             for begin, befalls in self.before.items():
                 if line.startswith(begin):
@@ -155,7 +160,8 @@ class Reader:
             typed = self.own_words(words) + comment + rest
             if found := re.search(r"^deskraft (?:register|login) (\w+)", typed):
                 self._login = found[1]
-            staying = next((sign for begin, sign in _STAYING.items() if typed.startswith(begin)), None)
+            last_command = typed.rpartition("&&")[2].lstrip()
+            staying = next((sign for begin, sign in _STAYING.items() if last_command.startswith(begin)), None)
             if staying:
                 other = self.window()
                 # Activate .venv as the README instructs, once the first run has created `data`.

@@ -15,6 +15,7 @@ import signal
 import time
 import urllib.request
 from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -28,6 +29,7 @@ from tests.docs.support.repository import DOCS, PAGES, ROOT, TOP_LEVEL
 
 MAIL_SECONDS = 30.0
 STOP_SECONDS = 20.0
+REMOVE_LEARNER = "deskraft cluster remove n6"
 BLOCKS = {str(page.relative_to(ROOT)): list(blocks(page)) for page in PAGES}
 FIRST = ("README.md", "docs/integrating/client.md", "docs/user/command-line.md", "docs/design.ru.md")
 # The order matters: install.md reloads every node, and backup.md leaves one node stopped.
@@ -114,6 +116,7 @@ async def test_documented_code_blocks_run_successfully(tmp_path: Path, pages: Se
             r"4711 7b69\w+": lambda: _receipt(ports["8001"]),
         }
         reader.before |= {
+            REMOVE_LEARNER: reader.interrupt,
             "deskraft cluster replace n2": lambda: _lose(reader, "n2"),
             "deskraft cluster verify --data-dir data/n1": lambda: _stop(reader, "n1"),
         }
@@ -121,6 +124,33 @@ async def test_documented_code_blocks_run_successfully(tmp_path: Path, pages: Se
         extra = f'smtp: {{host: 127.0.0.1, port: {mails.port}, security: none, from: "desk@example.org"}}\noutbox: {{webhook_allow: [127.0.0.1]}}\n'
         config.write_text(reader.own_words(config.read_text(encoding="utf-8")) + extra, encoding="utf-8")
         await asyncio.to_thread(_read, reader, pages)
+    assert not reader.stumbles, "\n\n".join(reader.stumbles)
+
+
+@pytest.mark.system
+@pytest.mark.timeout(300)
+def test_readme_adds_and_removes_its_node_twice_and_leaves_the_demo_as_it_was(tmp_path: Path) -> None:
+    reader = Reader(tmp_path, clone(tmp_path, TOP_LEVEL), {})
+    reader.before[REMOVE_LEARNER] = reader.interrupt
+    config = tmp_path / "cluster.yml"
+    config.write_text(reader.own_words(config.read_text(encoding="utf-8")), encoding="utf-8")
+    add, remove = (block for block in BLOCKS["README.md"] if re.search(r"cluster (add|remove)", block.text))
+    demo = {"n1": True, "n2": True, "n3": True}
+
+    def votes() -> dict[str, bool]:
+        members = json.loads(window.type("deskraft cluster members --json")[1])["members"]
+        return {member["id"]: member["voter"] for member in members}
+
+    with closing(reader):
+        window = reader.window()
+        reader.type(window, Block("", 0, "sh", "./scripts/run\n. .venv/bin/activate"))
+        for _ in range(2):
+            reader.type(window, add)
+            window.type(reader.own_words("until curl -fs http://127.0.0.1:8006/readyz; do sleep 0.2; done"))
+            assert votes() == demo | {"n6": False}
+            reader.type(window, remove)
+            assert votes() == demo
+            assert not list(tmp_path.glob("*/n6"))
     assert not reader.stumbles, "\n\n".join(reader.stumbles)
 
 
