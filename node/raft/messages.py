@@ -87,7 +87,7 @@ class TermNotice(_Message, frozen=True, tag=8):
 
 
 class HealthReport(Struct, frozen=True, array_like=True, gc=False):
-    """What a node is able to do, for `node.health`. Elections and commits do not depend on it."""
+    """What a node is able to do, for `node.health`. Consensus uses only `hears`, for the leader's quorum."""
 
     hears: tuple[str, ...]  # The peers whose messages arrive.
     sync_seconds: float | None  # The usual duration of the recent journal syncs, if there were any.

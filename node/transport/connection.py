@@ -46,6 +46,8 @@ class LinkOwner(Protocol):
     def party(self) -> Party: ...
     @property
     def on_frame(self) -> Callable[[str, bytes], None]: ...
+    @property
+    def on_bytes(self) -> Callable[[str, int, bool], None]: ...
 
     def hears(self, peer_id: str) -> bool: ...
     def outbound(self, peer_id: str) -> DialledLink | None: ...
@@ -190,6 +192,8 @@ class AcceptedLink(asyncio.Protocol):
             if response := self._end.received(data):
                 self._respond(response)
             self._read_frames()
+            if self.peer_id is not None:
+                self._owner.on_bytes(self.peer_id, len(data), self.arriving_bytes > 0)
         except UnauthenticatedPeerError as error:
             self._owner.handshake_refused(str(error))
             self.transport.abort()

@@ -241,6 +241,38 @@ def test_new_leader_snapshots_do_not_force_throttled_follower_to_install_one(
     assert leader.journal.first_index == snapshot_index - 3
 
 
+def show_after_resuming(core: Core, peer_id: str, index: int) -> None:
+    """Plant a defect: PySyncObj is shown a learner after its next index was set, and resets that index."""
+    core.guard.resume_after(peer_id, index)
+    core.guard.needs_snapshot.discard(peer_id)
+    core.elections.sync_visible_peers()
+
+
+@with_and_without_fix
+@pytest.mark.usefixtures("trims_closely")
+def test_learner_continues_with_the_log_that_was_held_during_its_fetch(guarded: bool) -> None:
+    table = Table()
+    leader = table.bootstrapped("n1")
+    table.maintains_links = True
+    assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
+    write_for(table, 0.5)
+    table.nodes["n1"].snapshot()
+    table.hold = lambda _a, _b, message: isinstance(message, m.SnapshotChunk)
+    table.join("n4", "n1")
+    write_for(table, 0.8)
+    assert table.held
+    table.nodes["n1"].snapshot()
+    with planted(guarded, Core, "snapshot_shipped", show_after_resuming, "fetched the state again"):
+        # The learner is distant, so the leader writes more entries before the first response arrives.
+        table.hold = lambda a, _b, message: a == "n4" and isinstance(message, m.AppendAnswer)
+        table.wire, table.held = table.held, []
+        write_for(table, 0.3)
+        table.hold = lambda _a, _b, _message: False
+        table.wire, table.held = table.held, []
+        assert table.run(5.0, lambda: leader.counts("n4") and table.agreed())
+        assert table.nodes["n4"].installs == 1, "the learner fetched the state again"
+
+
 @pytest.mark.system
 @pytest.mark.usefixtures("trims_closely")
 @pytest.mark.parametrize("why", ["down", "too many bytes", "too many entries"])

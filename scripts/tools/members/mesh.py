@@ -164,7 +164,8 @@ class Proxy:
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, record: bytearray, spoil: bool
     ) -> None:
         with suppress(OSError):
-            while data := await reader.read(self.bytes_per_second or 65536):
+            # A slow link delivers ten times a second.
+            while data := await reader.read(self.bytes_per_second // 10 or 65536):
                 if self.bytes_per_second:
                     await asyncio.sleep(len(data) / self.bytes_per_second)
                 if writer in self._forgotten:
