@@ -9,6 +9,7 @@ import asyncio
 import json
 import math
 import sys
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -155,6 +156,9 @@ def test_small_run_injects_every_fault_stays_consistent_and_writes_its_results(t
     assert {fault.members for fault in faults[:3]} == {("n1",), ("n2",), ("n3",)}
     assert {call.kind for call in outcome.timeline.calls} == {"look", "book", "history", "cancel"}
     assert outcome.rows[0].result == PASSED, outcome.verdict.failures
+    final_calls = outcome.history.calls[len(outcome.timeline.calls) :]
+    final_reads = Counter(call.node for call in final_calls if (call.kind, call.status) == ("history", 200))
+    assert final_reads == dict.fromkeys(outcome.timeline.nodes, SMALL.people)
 
     result = command.write_results(tmp_path, SMALL, outcome)
     assert json.loads((tmp_path / "result.json").read_bytes()) == result

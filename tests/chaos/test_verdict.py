@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import random
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -11,6 +13,7 @@ from scripts.tools.chaos.faults import FAULTS, FaultKind, InjectedFault, Nemesis
 from scripts.tools.chaos.faults.testbed import FaultSetupError
 from scripts.tools.chaos.verdict import Verdict
 from scripts.tools.chaos.workload import Call
+from scripts.tools.cluster.cluster import ProcessCluster
 
 LOOK = Call(began=10.0, seconds=0.01, kind="look", node="n1", status=200, code="", final=True, write=False)
 UNAVAILABLE = LOOK._replace(status=503, code="unavailable", final=False)
@@ -68,6 +71,17 @@ def test_run_without_requests_or_writes_does_not_pass() -> None:
     verdict = Verdict()
     checker.check_client_history([], verdict)
     assert verdict.word == "error"
+
+
+@pytest.mark.parametrize(("digests", "violations"), [("aaa", 0), ("aab", 1)])
+async def test_unequal_digests_at_one_index_are_wrong_data(digests: str, violations: int) -> None:
+    nodes = [SimpleNamespace(id=f"n{number}", running=True) for number in (1, 2, 3)]
+    statuses = [SimpleNamespace(applied_index=7, digest=digest) for digest in digests]
+    cluster = ProcessCluster(nodes, folder=None, session=None)
+    cluster.statuses = AsyncMock(return_value=dict(zip(cluster.nodes, statuses, strict=True)))
+    verdict = Verdict()
+    await checker.check_digests(cluster, verdict)
+    assert (len(verdict.safety), verdict.errors) == (violations, [])
 
 
 async def test_fault_whose_set_up_failed_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
