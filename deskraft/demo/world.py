@@ -57,11 +57,11 @@ AT_SECOND_SPACE = 5  # How many members, from the end of the list, book in the s
 VISIBLE = 6
 TEAM = list(MEMBERS)[:VISIBLE]  # The sample employee comes first.
 # The sample employee's habit: a desk from 09:00 to 18:00, Tuesday to Thursday.
-HER_DESK = "A4"
-HER_HOURS = (9, 18)
-HER_WEEKDAYS = (1, 2, 3)
-HER_ROOM = "M1"
-HER_MEETING = "Design weekly"
+EMPLOYEE_DESK = "A4"
+EMPLOYEE_HOURS = (9, 18)
+EMPLOYEE_WEEKDAYS = (1, 2, 3)
+EMPLOYEE_ROOM = "M1"
+EMPLOYEE_MEETING = "Design weekly"
 CUSTOMER_NAME = "Marta Ross"
 # The customer's visits: days ago, the first hour, and the length in hours. No time repeats, so the page finds no habit.
 CUSTOMER_VISITS = ((16, 15, 3), (9, 10, 2), (5, 17, 1), (2, 14, 2))
@@ -209,8 +209,12 @@ async def _add_meeting(
     if (await employee.series_page()).items:
         return
     days = ((today + timedelta(days_ahead)).isoformat() for days_ahead in count(2))
-    meeting = Wish(SPACE, HER_ROOM, date=next(day for day in days if day not in closed_days), time="11:00")
-    await employee.rooms.book_series(meeting, "FREQ=WEEKLY;COUNT=8", subject=HER_MEETING, attendees=attendees)
+    meeting = Wish(
+        SPACE, EMPLOYEE_ROOM, date=next(day for day in days if day not in closed_days), time="11:00"
+    )
+    await employee.rooms.book_series(
+        meeting, "FREQ=WEEKLY;COUNT=8", subject=EMPLOYEE_MEETING, attendees=attendees
+    )
 
 
 def _all_visits(spaces: dict[str, Space], admin_login: str, now: datetime) -> list[Visit]:
@@ -244,12 +248,12 @@ def _habit(space: Space, now: datetime) -> Iterator[Visit]:
     midnight = now.replace(hour=0, minute=0, second=0, microsecond=0)
     for days in range(-DAYS_BACK, 1):
         day = midnight + timedelta(days)
-        first, last = HER_HOURS
+        first, last = EMPLOYEE_HOURS
         if days == 0:
             last = min(max(last, now.hour + 2), int(space.closes[:2]))
-        if days == 0 or day.weekday() in HER_WEEKDAYS:
+        if days == 0 or day.weekday() in EMPLOYEE_WEEKDAYS:
             yield Visit(
-                SPACE, HER_DESK, day + timedelta(hours=first), day + timedelta(hours=last), SAMPLE_LOGIN
+                SPACE, EMPLOYEE_DESK, day + timedelta(hours=first), day + timedelta(hours=last), SAMPLE_LOGIN
             )
 
 
@@ -259,7 +263,7 @@ def _is_kept_free(visit: Visit, now: datetime) -> bool:
     if not is_room or visit.ends_at <= now:
         return False
     starts_soon = visit.starts_at < now + ROOMS_FREE_FOR
-    return starts_soon or visit.seat_id == HER_ROOM
+    return starts_soon or visit.seat_id == EMPLOYEE_ROOM
 
 
 def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> Iterator[Visit]:
@@ -271,7 +275,7 @@ def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> 
     desks = [
         desk.id
         for desk in DESKS[space.id]
-        if desk.zone != ROOMS and desk.id not in (BROKEN, FIXED_DESK, HER_DESK)
+        if desk.zone != ROOMS and desk.id not in (BROKEN, FIXED_DESK, EMPLOYEE_DESK)
     ]
     free = list(desks)
 
