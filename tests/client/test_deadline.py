@@ -12,7 +12,7 @@ from deskraft.client import _transport
 from deskraft.client._node_selection import NodeSelection
 from deskraft.client._transport import Call, Transport
 from deskraft.client.errors import NoNodeAnswers, OutcomeUnknown
-from tests.client.fake import problem
+from tests.client.fake import ok, problem
 from tests.client.support.virtual_network import VirtualNetwork
 
 READ = Call("GET", "/history")
@@ -100,6 +100,19 @@ def test_calls_that_wait_out_a_refusal_hold_no_connection(caller):
     caller.node.status = 429
     caller.gather(*(asyncio.wait_for(caller.transport.call(READ, 10), 0.5) for _ in range(6)))
     assert caller.node.calls == 6
+
+
+def test_closed_client_queues_calls_in_another_event_loop(node, monkeypatch):
+    monkeypatch.setattr(_transport, "MAX_CONNECTIONS", 1)
+    node.on("GET /history", ok({}))
+    transport = Transport(NodeSelection([node.url], Random(1)), Random(1))
+
+    async def read_twice():
+        async with transport:
+            return await asyncio.gather(transport.call(READ, 10), transport.call(READ, 10))
+
+    for _ in range(2):
+        assert [answer.status for answer in asyncio.run(read_twice())] == [200, 200]
 
 
 def test_cancelled_calls_return_their_connections(caller):
