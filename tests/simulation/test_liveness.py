@@ -6,6 +6,9 @@ from dataclasses import replace
 
 import pytest
 
+from deskraft.statemachine.limits import MAX_PICTURE_BYTES
+from scripts.tools.members.harness import register
+from scripts.tools.simulator.monitored import MonitoredWorld
 from scripts.tools.simulator.nemesis import outage
 from scripts.tools.simulator.runs import Job, run_job
 from scripts.tools.simulator.settings import Distance, Settings
@@ -21,7 +24,20 @@ def test_majority_works_at_the_limits_of_every_link_and_disk(members, breakdown,
     world = World(1, replace(Settings.distant(members), faults=(), fault_seconds=2.0, users=1))
     world.run()
     assert world.faults.kinds == {f"lasting_{breakdown}": members // 2}
-    assert len(set(world.checker.leaders.values())) > 1
+    may_keep_leader = breakdown.startswith("partly")
+    assert may_keep_leader or len(set(world.checker.leaders.values())) > 1
+
+
+def test_long_entry_takes_its_time_on_a_thin_line_and_deposes_no_leader():
+    world = MonitoredWorld.founded(3)
+    leader, leaders = world.leader, dict(world.checker.leaders)
+    for link in world.network.links.values():
+        link.bandwidth = MAX_PICTURE_BYTES / 2
+    world.clients.send_once(leader, register("ann", "x" * MAX_PICTURE_BYTES), "admin")
+    began = world.now
+    assert world.book(leader)
+    assert world.now - began > 2
+    assert world.checker.leaders == leaders
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -38,6 +54,8 @@ def test_voters_with_slow_disks_do_not_depose_each_winner(seed):
 @pytest.mark.parametrize("job", [Job(18_000_006, 3, 0.5), Job(18_000_026, 5, 0.5)], ids=["three", "five"])
 def test_campaign_has_seeds_that_end_with_a_lasting_outage(job):
     result = run_job(job)
-    assert job.settings().distance == Distance(round_trip_seconds=0.3, sync_seconds=0.1, loss=0.01)
+    assert job.settings().distance == Distance(
+        round_trip_seconds=0.3, sync_seconds=0.1, loss=0.01, bytes_per_second=250_000
+    )
     assert not result.violation
     assert any(kind.startswith("lasting_") for kind in result.faults)

@@ -374,6 +374,16 @@ def steps_down_early(patch: pytest.MonkeyPatch) -> None:
     patch.setattr("deskraft.node.raft.engine.LEADER_FALLBACK_SECONDS", 0.5)
 
 
+def arriving_bytes_ignored(patch: pytest.MonkeyPatch) -> None:
+    """Plant a defect: only complete messages count as contact."""
+    patch.setattr(Core, "bytes_arrived", lambda *_: None)
+
+
+def deaf_peers_counted(patch: pytest.MonkeyPatch) -> None:
+    """Plant a defect: a peer counts for the leader's quorum although it reports that it does not hear the leader."""
+    patch.setattr(Core, "_count_towards_quorum", lambda self, peer_id: self.guard.heard_from(peer_id))
+
+
 # Command handling.
 
 

@@ -106,6 +106,11 @@ def regions() -> Settings:
     return replace(Settings.distant(3), faults=(), fault_seconds=2.0)
 
 
+def regions_of_five() -> Settings:
+    """Return the settings of `regions` with five members, so that a leader can reach a follower without reaching a majority."""
+    return replace(regions(), members=5)
+
+
 def losses() -> Settings:
     """Return settings in which any number of members lose their disks and all members restart."""
     return Settings(faults=("crash", "isolate"), fault_seconds=12.0, loses_disks=True)

@@ -43,6 +43,34 @@ OWN: list[Control] = [
         "did not keep its leader",
     ),
     Control(
+        "arriving-bytes-ignored",
+        "liveness",
+        "a floor plan's upload over a thin line deposes the leader",
+        "`Core.bytes_arrived`",
+        "only complete messages count as contact",
+        InWorld(kinds.regions, patch=cluster_defects.arriving_bytes_ignored, budget=40),
+        "did not keep its leader",
+    ),
+    Control(
+        "deaf-peers-counted",
+        "liveness",
+        "a leader that only a minority hears stays, and keeps the majority from electing another",
+        "`Core._count_towards_quorum`",
+        "every heartbeat counts for the leader's quorum",
+        InWorld(kinds.regions_of_five, patch=cluster_defects.deaf_peers_counted, budget=100),
+        "the majority did not book",
+    ),
+    Control(
+        "learner-index-reset",
+        "liveness",
+        "a new member fetches one snapshot after another, because the log that was held for it is trimmed",
+        "`Core.snapshot_shipped` shows the learner to the library before it sets the next index",
+        "the two steps are swapped",
+        Elsewhere(
+            "tests/node/test_catching_up.py::test_learner_continues_with_the_log_that_was_held_during_its_fetch"
+        ),
+    ),
+    Control(
         "stepping-down-in-sight",
         "found 16",
         "a leader that steps down still sees its peers, and campaigns without a pre-vote",

@@ -11,7 +11,7 @@ import re
 from html import escape
 from typing import NamedTuple
 
-from scripts.tools.simulator.recorder import DOWN, Recorder, Span, Struck
+from scripts.tools.simulator.recorder import DOWN, Recorder, Span, InjectedFault
 from scripts.tools.simulator.world import World
 
 LEFT, WIDTH = 70, 1330
@@ -118,7 +118,7 @@ def _fill(span: Span) -> str:
     return f'fill="hsl({hue:.0f},{"70%,38%" if span.role == "leader" else "55%,86%"})"'
 
 
-def _marks(panel: _Panel, top: float, node_id: str, struck: list[Struck]) -> list[str]:
+def _marks(panel: _Panel, top: float, node_id: str, struck: list[InjectedFault]) -> list[str]:
     parts = []
     free = [0.0] * MARK_ROWS
     for one in struck:

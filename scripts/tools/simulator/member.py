@@ -22,6 +22,7 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import ConfigurationAt
+from deskraft.node.raft.messages import HealthReport
 from deskraft.node.snapshot_transfer import SnapshotFetcher
 from deskraft.node.storage.group_commit import GROUP_BYTES, Chunk, GroupCommit
 from deskraft.node.storage.snapshot_files import SnapshotHead
@@ -143,11 +144,18 @@ class SimNode(VirtualMember):
             self.world.clock,
             self.world.settings.limits,
         )
+        if self.world.settings.distance is not None:
+            self.pipeline.core.set_reporter(self._report)
         self.world.upgrades.opened(self)
         self._mutate()
         self._later(self.world.rng.uniform(0, TICK_SECONDS), self._tick)
         self._links_checked_at = -1
         self.world.sinks.attend(self)
+
+    def _report(self) -> HealthReport:
+        """Return the part of a health report that consensus uses."""
+        assert self.core is not None
+        return HealthReport(hears=tuple(filter(self.core.reachable, self.core.others)), sync_seconds=None)
 
     def _mutate(self) -> None:
         if self.world.settings.mutate is not None:
@@ -214,6 +222,10 @@ class SimNode(VirtualMember):
     def receive(self, peer_id: str, payload: bytes) -> None:
         if self.pipeline is not None:
             self.pipeline.receive(peer_id, payload)
+
+    def bytes_arrived(self, peer_id: str, size_bytes: int, is_mid_message: bool) -> None:
+        if self.pipeline is not None:
+            self.pipeline.bytes_arrived(peer_id, size_bytes, is_mid_message)
 
     def crash(self, *, silent: bool = False) -> None:
         """Crash the process or the whole machine. With `silent`, the machine loses power and peers see no connection close.

@@ -12,6 +12,9 @@ All messages pass through the production handshake, framing and MACs, and bytes 
 must detect frames that are corrupted, duplicated, dropped or reordered on an open connection (`garble`); accepting such a frame
 is a violation. Links can be cut (in-flight data waits until the cut heals or the connection breaks), frozen, throttled, or
 closed in the middle of a frame.
+
+A link with a `bandwidth` carries each frame in packets, and its receiver is told of every read. TCP's congestion window is not
+modelled.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ from typing import TYPE_CHECKING
 
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft.membership import Introduction
+from deskraft.node.transport.connection import MAX_UNSENT_BYTES as PRODUCTION_UNSENT_BYTES
 from deskraft.node.transport.handshake import NONCE_BYTES, Dialler, LinkError, Listener, Party
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
@@ -42,8 +46,10 @@ HALF_OPEN_SECONDS = (
 )
 LINGER_SHARE = 0.5  # The probability that a broken connection still delivers its in-flight data.
 WHOLE_FRAMES = 4
+PACKET_BYTES = 1448  # The payload of a TCP segment on Ethernet.
 RETRANSMIT_SECONDS = 0.2  # Linux resends a lost packet after a round trip and at least this long.
 # Much smaller than the limit in `node.transport.connection`, so that sending a whole backlog at once overflows it.
+# A link with a bandwidth has the production limit, because it carries long messages.
 MAX_UNSENT_BYTES = 128 << 10
 # The ways in which a frame can be damaged on an open connection.
 GARBLINGS = ("changed", "repeated", "lost", "overtaken")
@@ -70,6 +76,8 @@ class Link:
     """The one-way route between two members: the connection that each end currently uses, and the route's active faults."""
 
     __slots__ = (
+        "bandwidth",
+        "busy_until",
         "bytes_per_second",
         "cut_until",
         "delay_seconds",
@@ -90,13 +98,28 @@ class Link:
         self.introduction = Introduction("", "", "", 0, "")  # The sender's handshake introduction.
         self.cut_until = 0.0
         self.delay_seconds = 0.0  # The distance, which is added to the random delay.
-        self.loss = 0.0  # The fraction of messages that arrive only when resent, and hold up the later ones.
+        self.bandwidth = 0.0  # Bytes per second, for the whole run. With 0, every frame is one packet.
+        self.busy_until = 0.0  # When the last packet will have left the sender.
+        self.loss = 0.0  # The fraction of packets that arrive only when resent, and hold up the later ones.
         self.frozen_until = 0.0
         self.slow_until = 0.0
         self.bytes_per_second = 0.0
         self.tear = False
         self.garble = ""  # One of GARBLINGS, to apply to the next frame.
         self.last_arrival = 0.0
+
+    def packets(self, frame: bytes) -> list[bytes]:
+        """Split a frame into the packets that carry it."""
+        if not self.bandwidth or len(frame) <= PACKET_BYTES:
+            return [frame]
+        return [frame[start : start + PACKET_BYTES] for start in range(0, len(frame), PACKET_BYTES)]
+
+    def transmit(self, packet: bytes, now: float) -> float:
+        """Queue a packet behind the earlier ones, and return when it will have left the sender."""
+        if not self.bandwidth:
+            return now
+        self.busy_until = max(self.busy_until, now) + len(packet) / self.bandwidth
+        return self.busy_until
 
 
 class Network:
@@ -155,7 +178,7 @@ class Network:
         assert connection.listener.introduction is not None
         link.introduction = connection.listener.introduction
         link.outgoing = link.incoming = connection  # The new connection silently replaces any older one.
-        link.last_arrival = world.now
+        link.last_arrival = link.busy_until = world.now
         link.tear, link.garble = False, ""
         listener.core.introduced(a, link.introduction)
         dialler.core.link_up(b)
@@ -268,21 +291,25 @@ class Network:
         delay = rng.uniform(
             *(USUAL_DELAY_SECONDS if rng.random() >= LONG_DELAY_SHARE else LONG_DELAY_SECONDS)
         )
-        arrival = now + link.delay_seconds + delay * self._delays
-        if link.loss and rng.random() < link.loss:
-            arrival += link.delay_seconds + self.links[b, a].delay_seconds + RETRANSMIT_SECONDS
-        arrival = max(arrival, link.last_arrival, link.frozen_until)
-        if now < link.slow_until:
-            arrival += len(payload) / link.bytes_per_second
-        if connection.unread_bytes > MAX_UNSENT_BYTES:
+        if connection.unread_bytes > (PRODUCTION_UNSENT_BYTES if link.bandwidth else MAX_UNSENT_BYTES):
             self.break_link(a, b, drained=True)
             return
-        link.last_arrival = arrival
         frame = b"".join(connection.dialler.frame(payload))
         connection.sent.append(payload)
-        connection.queue.append(self._garbled(link, connection, frame) if link.garble else frame)
         connection.unread_bytes += len(payload)
-        world.at(arrival - now, partial(self._deliver, a, b, connection))
+        packets = link.packets(self._garbled(link, connection, frame) if link.garble else frame)
+        for number, packet in enumerate(packets, 1):
+            arrival = link.transmit(packet, now) + link.delay_seconds + delay * self._delays
+            if link.loss and rng.random() < link.loss:
+                # The following packets reveal a loss within a round trip. Only the last one waits for the timer.
+                timer_seconds = RETRANSMIT_SECONDS if number == len(packets) else 0.0
+                arrival += link.delay_seconds + self.links[b, a].delay_seconds + timer_seconds
+            arrival = max(arrival, link.last_arrival, link.frozen_until)
+            if now < link.slow_until:
+                arrival += len(payload) / len(packets) / link.bytes_per_second
+            link.last_arrival = arrival
+            connection.queue.append(packet)
+            world.at(arrival - now, partial(self._deliver, a, b, connection))
 
     def _garbled(self, link: Link, connection: Connection, frame: bytes) -> bytes:
         """Return the damaged bytes to deliver instead of the frame.
@@ -323,7 +350,7 @@ class Network:
         self._world.at(self._rng.uniform(0.0, 0.5), notice)
 
     def _deliver(self, a: str, b: str, connection: Connection) -> None:
-        """Deliver the connection's next frame, or postpone it while the link is cut or frozen or the receiver is paused."""
+        """Deliver the connection's next packet, or postpone it while the link is cut or frozen or the receiver is paused."""
         world, link = self._world, self.links[a, b]
         if link.incoming is not connection:
             return
@@ -358,6 +385,8 @@ class Network:
                     node.receive(a, payload)
                     if link.incoming is not connection:
                         return False
+            if link.bandwidth:
+                node.bytes_arrived(a, len(data), connection.listener.arriving_bytes > 0)
         except LinkError as error:
             if not connection.garbled:
                 raise ViolationError(f"{b} breaks a sound link from {a}: {error}") from error

@@ -31,7 +31,7 @@ class Span:
 
 
 @dataclass
-class Struck:
+class InjectedFault:
     """An injected fault and the members that it affected."""
 
     at: float
@@ -55,7 +55,7 @@ class Recorder:
     def __init__(self) -> None:
         self._world: World
         self.spans: dict[str, list[Span]] = {}
-        self.struck: list[Struck] = []
+        self.struck: list[InjectedFault] = []
         self._seen: dict[str, _Seen] = {}
         self._lines: list[tuple[float, str]] = []
 
@@ -114,7 +114,7 @@ class Recorder:
         """Record the start of a fault for the chart; the simulation's own trace already has a line for it."""
         everybody = self._world.ids if fault.kind == "crash_all" else ()
         victims = dict.fromkeys((victim_id, *fault.group, *everybody))
-        self.struck.append(Struck(fault.at, fault, tuple(victims)))
+        self.struck.append(InjectedFault(fault.at, fault, tuple(victims)))
 
     def sent(self, a: str, b: str, payload: bytes) -> None:
         """Record a message sent from `a` to `b`, unless it is routine."""

@@ -327,7 +327,23 @@ class Clients:
             return
         world.witness.read(number, node.core.state, node.core.applied_index, "hq")
 
-    def _linearizable(self, node: SimNode, number: int) -> None:
+    def read(self, node: SimNode, then: Callable[[], None]) -> None:
+        """Start a linearizable read on the member, if it runs, and call `then` once the read has been served and checked."""
+        if node.alive:
+            self._linearizable(node, -1, then)
+
+    def send_once(self, node: SimNode, command: Command, user: str) -> None:
+        """Submit a user's command through a running member, without awaiting its outcome or repeating it."""
+        assert node.core is not None
+        request_id = self._new_id()
+        envelope = Envelope(
+            request_id, user, f"once{request_id}", b"f", 86_400_000, 1 << 50, f"s-{user}", command
+        )
+        data = encode_envelope(envelope, node.core.state.version)
+        node.core.execute(request_id, data, self._world.settings.request_seconds)
+        node.wake()
+
+    def _linearizable(self, node: SimNode, number: int, then: Callable[[], None] = lambda: None) -> None:
         world = self._world
         assert node.core is not None
         token = self._new_id()
@@ -341,6 +357,7 @@ class Clients:
                 world.witness.read(number, state, node.core.applied_index, "hq")
             world.checker.read(node, node.core.applied_index, floor)
             world.checker.must_hold(must_see, state, f"linearizable read on {node.node_id}")
+            then()
 
         node.reads[token] = check
         node.core.read(token)
