@@ -11,7 +11,7 @@ import re
 from html import escape
 from typing import NamedTuple
 
-from scripts.tools.simulator.recorder import DOWN, Recorder, Span, InjectedFault
+from scripts.tools.simulator.recorder import DOWN, InjectedFault, Recorder, Span
 from scripts.tools.simulator.world import World
 
 LEFT, WIDTH = 70, 1330
