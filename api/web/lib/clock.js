@@ -1,5 +1,7 @@
 // The page's one clock. It compares the time once a second, because a long timer stands still while the machine sleeps.
 
+import { notify } from "./listeners.js";
+
 const TICK_MS = 1_000;
 const MINUTE_MS = 60_000;
 const WOKEN_MS = 6_000; // A longer gap between two ticks means that the machine was asleep.
@@ -42,5 +44,5 @@ setInterval(() => {
     ...(minuteOf(last) === minuteOf(before) ? [] : listeners.minute),
     ...listeners.tick,
   ];
-  for (const listener of due) listener();
+  for (const listener of due) notify(listener);
 }, TICK_MS);

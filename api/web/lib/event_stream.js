@@ -8,7 +8,7 @@
 import { doubt, firstIndex, heard, origins, Problem } from "./api.js";
 import { onClock, pause } from "./clock.js";
 import { onHang, watched } from "./hang_detection.js";
-import { Listeners } from "./listeners.js";
+import { Listeners, notify } from "./listeners.js";
 import { abortWith, fetchResponse, NetworkFailure, received } from "./network.js";
 import { bearer, fresh, hasLapsed, onReturn, onUser, renew, user } from "./session.js";
 
@@ -190,7 +190,7 @@ function take({ id, event, data }) {
     resets.call();
   } else if (data) {
     const message = JSON.parse(data);
-    for (const each of [...followers]) if (concerns(each, message)) each.onEvent(message);
+    for (const each of [...followers]) if (concerns(each, message)) notify(each.onEvent, message);
   }
 }
 

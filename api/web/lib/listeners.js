@@ -1,5 +1,14 @@
 // The listeners of one event that modules of the page tell each other about.
 
+/** Call a listener. Its error is reported instead of thrown, so that the other listeners still run. */
+export function notify(listener, ...values) {
+  try {
+    listener(...values);
+  } catch (error) {
+    reportError(error);
+  }
+}
+
 export class Listeners {
   all = new Set();
 
@@ -10,6 +19,6 @@ export class Listeners {
   };
 
   call(...values) {
-    for (const listener of this.all) listener(...values);
+    for (const listener of this.all) notify(listener, ...values);
   }
 }

@@ -174,9 +174,28 @@ export const today = (zone) => dateOf(localText(clusterNow(), zone));
 /** Format an API timestamp as a date and time, without time zone conversion. */
 export const momentName = (instant) => `${dayName(instant)}, ${timeName(instant)}`;
 
-let ownZone = "";
-/** Return the browser's time zone. */
-export const zoneHere = () => (ownZone ||= Intl.DateTimeFormat().resolvedOptions().timeZone);
+/** @type {string | undefined} */
+let ownZone;
+
+/** Return the browser's time zone, or "" if it has none. Chromium may report "Etc/Unknown", and then refuse that name. */
+function browserZone() {
+  if (ownZone === undefined) {
+    ownZone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "";
+    try {
+      localText(0, ownZone);
+    } catch {
+      ownZone = "";
+    }
+  }
+  return ownZone;
+}
+
+/** Return the browser's time zone, or else UTC. */
+export const zoneHere = () => browserZone() || "UTC";
+
+/** Name the zone after a time in `zoneHere()`, unless it is the browser's own. */
+export const withFallbackZone = (text) => (browserZone() ? text : `${text} (${zoneHere()})`);
+
 const here = (instant) => localText(Date.parse(instant), zoneHere());
 
 /** @type {string[]} */
@@ -202,8 +221,10 @@ export const earliestToday = () => knownZones().map(today).sort()[0];
  */
 export function localMoment(instant) {
   const isAlone = zonesInUse.every((zone) => !foreignZone(zone, localText(Date.parse(instant), zone)));
-  return isAlone ? nearMoment(instant) : `${nearMoment(instant)} (${zoneName(zoneHere(), here(instant))})`;
+  return isAlone
+    ? nearMoment(instant)
+    : `${momentName(here(instant))} (${zoneName(zoneHere(), here(instant))})`;
 }
 
-/** Format a timestamp in the browser's time zone without the zone's name, for use where nearby text names the zone. */
-export const nearMoment = (instant) => momentName(here(instant));
+/** Format a timestamp in the browser's time zone, for use where nearby text names the zone. */
+export const nearMoment = (instant) => withFallbackZone(momentName(here(instant)));

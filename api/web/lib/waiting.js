@@ -4,7 +4,7 @@
 import { onAsking, onConnection } from "./api.js";
 import { byId, el, fill, icon } from "./dom.js";
 import { translate } from "./i18n.js";
-import { dateOf, localText, momentName, timeName, today, zoneHere } from "./time.js";
+import { dateOf, localText, momentName, timeName, today, withFallbackZone, zoneHere } from "./time.js";
 import { spinner } from "./ui.js";
 
 const SLOW_MS = 400;
@@ -35,7 +35,7 @@ function content() {
   const old = [...shownData.values()].filter(({ hasFailed }) => hasFailed || connection !== "live");
   if (!old.length) return isSlow ? [spinner(), translate("parts.waiting")] : [];
   const since = localText(Math.min(...old.map(({ readAt }) => readAt)), zoneHere());
-  const when = dateOf(since) === today(zoneHere()) ? timeName(since) : momentName(since);
+  const when = withFallbackZone(dateOf(since) === today(zoneHere()) ? timeName(since) : momentName(since));
   return [icon("warning"), translate(connection === "reconnecting" ? "mine.since" : "parts.since", { when })];
 }
 
