@@ -329,5 +329,9 @@ async def test_escape_and_back_keep_a_secret_that_is_shown_once(node: Node, open
         await page.go_back()
         await expect(secret).to_be_visible()
     assert "#/account" in page.url
+    async with page.expect_event("dialog") as question:
+        await page.evaluate("setTimeout(() => location.assign('/livez'))")
+    await (await question.value).dismiss()
     await page.locator("dialog .main").click()
-    await expect(secret).to_have_count(0)
+    await expect(page.locator("dialog")).to_have_count(0)
+    assert await page.evaluate("dispatchEvent(new Event('beforeunload', { cancelable: true }))")

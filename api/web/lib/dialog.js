@@ -162,14 +162,22 @@ export function dialog({
   return box;
 }
 
-/** Let Back do nothing, until the returned function is called. */
+/**
+ * Let Back do nothing, until the returned function is called. Chromium's own button skips the history entries that a page
+ * adds without a gesture, so a second press may leave the site. The browser then asks first, as it does for a reload.
+ */
 function ignoreBack() {
+  const askFirst = (event) => event.preventDefault();
+  addEventListener("beforeunload", askFirst);
   const renew = () => {
     release();
     release = closeOnBack(renew);
   };
   let release = closeOnBack(renew);
-  return () => release();
+  return () => {
+    release();
+    removeEventListener("beforeunload", askFirst);
+  };
 }
 
 /**
