@@ -5,7 +5,7 @@ import { byId, el, find, findAll, withTimes } from "./dom.js";
 import { translate } from "./i18n.js";
 import { holdControls, isSecondTap } from "./press_guard.js";
 import { route } from "./route.js";
-import { Dismissed } from "./session.js";
+import { Dismissed, user } from "./session.js";
 import { busy, button, iconButton } from "./ui.js";
 import { guardFields, unsavedIn } from "./unsaved.js";
 
@@ -182,12 +182,12 @@ function ignoreBack() {
 
 /**
  * Note that a dialog may open after a read. The returned function says whether it still may: it must not cover another
- * dialog or screen for which the user has asked since.
+ * dialog or screen for which the user has asked since, or open for another user.
  */
 export function reserveDialog() {
   dialogs += 1;
-  const [turn, path] = [dialogs, route().path];
-  return () => turn === dialogs && path === route().path;
+  const [turn, path, userId] = [dialogs, route().path, user()?.id];
+  return () => turn === dialogs && path === route().path && userId === user()?.id;
 }
 
 /** Resolve with the result of a read that a dialog needs before it opens. Throw `Dismissed` if it may no longer open. */

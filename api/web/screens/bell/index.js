@@ -9,7 +9,7 @@ import { followOwn, onReopened, onReset } from "../../lib/event_stream.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
-import { onUser, user } from "../../lib/session.js";
+import { Dismissed, onUser, user } from "../../lib/session.js";
 import { spaceName, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
 import { placeName } from "../mine/labels.js";
@@ -38,7 +38,8 @@ const unread = () => inbox.items.filter((item) => !item.isOwn && item.index > in
 
 /** Ignore API errors and aborted requests, and log any other error. The header already shows when the cluster is unreachable. */
 function ignoreProblem(error) {
-  if (!(error instanceof Problem) && error.name !== "AbortError") console.error(error);
+  if (!(error instanceof Problem || error instanceof Dismissed) && error.name !== "AbortError")
+    console.error(error);
 }
 
 /** Build the header's bell button and its panel in the current language. */

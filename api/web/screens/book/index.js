@@ -5,7 +5,7 @@
 // - day_head.js, time_choice.js, filters.js: pickers for the date, hours and kind of desk.
 // - stage.js: the floor plan, the desk list or the timeline.
 // - action_bar.js, offer_views.js, bar_parts.js, ticket.js: the offer in words, with its buttons.
-// - actions.js, requests.js: booking the offer, through ../outcome/.
+// - actions.js, requests.js: booking the offer, through ../outcome/. visitor_press.js: across a log-in.
 // - member.js: features for logged-in users, such as results, own bookings, "Who's in" and the week (../week/).
 // - member_parts.js: the list of what only members need, which is loaded with the second bundle.
 //
@@ -19,11 +19,11 @@ import { clusterNow, pause } from "../../lib/clock.js";
 import { clear, el, fill, nextTask } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { note, route } from "../../lib/route.js";
-import { user } from "../../lib/session.js";
+import { onDeparture, user } from "../../lib/session.js";
 import { currentSpace, spacesToChoose } from "../../lib/spaces.js";
 import { busy, empty, problemText } from "../../lib/ui.js";
 import { ActionBar } from "./action_bar.js";
-import { BookingActions, unfinishedBooking } from "./actions.js";
+import { BookingActions } from "./actions.js";
 import { chosenDate } from "./availability.js";
 import { deviceSeed } from "./best_desk.js";
 import { Choice } from "./choice.js";
@@ -31,6 +31,7 @@ import { DayHead } from "./day_head.js";
 import { DayFeed } from "./feed.js";
 import { Stage } from "./stage.js";
 import { BookState, isTap } from "./state.js";
+import { unfinishedBooking } from "./visitor_press.js";
 
 const RETRY_MS = 3_000;
 
@@ -38,6 +39,11 @@ const RETRY_MS = 3_000;
 let openChoice = null;
 /** The last member in this tab and that member's picked desk, which the next member must not inherit. */
 let lastPick = { userId: "", desk: "" };
+
+onDeparture(() => {
+  openChoice = null;
+  note("book", { ...route().parameters, for: null });
+});
 
 /** Resolve with the result of `read`, showing the error and retrying until the cluster responds. */
 async function retrying(container, read) {
@@ -104,7 +110,7 @@ async function mount(container, state, head, member) {
   let unfolding;
   feed.onLoad((isFirst) => {
     if (!isFirst) return;
-    actions.goOn();
+    if (node.isConnected) actions.goOn();
     unfolding = stage.unfold(bar.node);
   });
   member?.attach({ state, node, head, feed, stage, bar });

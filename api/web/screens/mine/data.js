@@ -4,7 +4,7 @@ import { clusterNow } from "../../lib/clock.js";
 import { CHECK_IN_EARLY_MS } from "../../lib/facts.js";
 import { allPages, noneYet } from "../../lib/pages.js";
 import { api, bookingPath } from "../../lib/requests.js";
-import { isRemembered } from "../../lib/session.js";
+import { isRemembered, onDeparture } from "../../lib/session.js";
 import { isLive, spaceOf, spaces } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
 
@@ -21,6 +21,7 @@ export const OWN_EVENTS = [
 ];
 /** The bookings checked in on this page. A booking made before check-in was required has no check-in in its history. */
 export const checkedInHere = new Set();
+onDeparture(() => checkedInHere.clear());
 
 /** Fetch the people for whom the user may book, as [{id, login}]. */
 export const represented = async () => (await api.get("/api/v1/me/deputies")).represents;
