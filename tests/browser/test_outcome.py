@@ -285,3 +285,49 @@ async def test_unanswered_cancel_names_its_booking_on_another_screen(node, open_
     await page.route("**/cancel", lambda route: route.abort())
     await route.abort()
     await expect(page.locator(".toast.bad")).to_contain_text("Cancelling Desk A1", timeout=30_000)
+
+
+async def reload_in_outage(page):
+    """Reload while the node has no quorum. Return the event that ends the outage."""
+    is_over = asyncio.Event()
+
+    async def answer(route):
+        if is_over.is_set() or "consistency=stale" in route.request.url:
+            await route.fallback()
+        else:
+            await route.fulfill(status=503, json={"type": "urn:deskraft:problem:unavailable"})
+
+    await page.route(re.compile("/api/v1/|/readyz"), answer)
+    await page.reload()
+    await expect(page.locator("main")).to_contain_text("The service is unavailable right now.")
+    # Let the request for a token run out of time. Of the next two attempts, the second belongs to a new request.
+    await page.evaluate(
+        "() => { const now = performance.now.bind(performance); performance.now = () => now() + 60_000; }"
+    )
+    for _ in range(2):
+        await page.wait_for_event("request", lambda request: request.url.endswith("/token"))
+    assert await page.get_by_role("button", name="Log in").count() == 0
+    assert await page.locator(".toast").count() == 0
+    return is_over
+
+
+@pytest.mark.parametrize("view", ["book", "mine"])
+async def test_reload_in_an_outage_keeps_the_session_and_settles_the_booking(node, open_page, view):
+    token, page, line = await press_book(node, open_page)
+    await line.lose("request")
+    await go(page, view)
+    is_over = await reload_in_outage(page)
+    line.is_broken = False
+    is_over.set()
+    await expect(page.locator("#account")).to_be_visible()
+    await expect(page.locator(".toast.ok, .book-bar[data-mode=done]")).to_contain_text("A1")
+    assert len(await live_bookings(node, token)) == 1
+
+
+async def test_session_that_ended_during_an_outage_asks_for_a_log_in(node, open_page):
+    await node.user()
+    page = await own_screen(node, open_page, "mine")
+    is_over = await reload_in_outage(page)
+    await page.context.clear_cookies()
+    is_over.set()
+    await expect(page.get_by_role("button", name="Log in")).to_have_count(2)

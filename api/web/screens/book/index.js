@@ -151,4 +151,4 @@ async function show(container, parameters) {
   };
 }
 
-export default { path: "book", title: "book.title", needs: "nobody", inSpace: true, show };
+export default { path: "book", title: "book.title", needs: "nobody", books: true, inSpace: true, show };
