@@ -1,7 +1,7 @@
 // The month's end screen: one table of booked hours, charges, no-shows and sales by person, which is also a workbook.
 
 import { load } from "../../lib/components.js";
-import { el, fill, setOptions } from "../../lib/dom.js";
+import { el, fill, refill, setOptions } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { language, locale, translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -138,8 +138,9 @@ function show(container, parameters) {
     key: () => JSON.stringify(query()),
     read: () => api.get(PATH, query()),
     draw: (report) =>
-      fill(
+      refill(
         shown,
+        report,
         report.charges_incomplete && el("p", { class: "warn", text: t("month.incomplete") }),
         report.sales_incomplete && el("p", { class: "warn", text: t("month.salesIncomplete") }),
         report.has_sales === false && el("p", { class: "note", text: t("month.noSales") }),

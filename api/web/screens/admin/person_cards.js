@@ -2,7 +2,7 @@
 // that redraws the page.
 
 import { card, linkButton } from "../../lib/components.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, el, refill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { amountText } from "../../lib/pass_amounts.js";
@@ -102,8 +102,7 @@ export function livePasses() {
   let person = null;
   const live = new LiveData(node, {
     read: async () => person && passesCard(person, live.load),
-    // Other people's bookings change nothing here, and must not take the focus from the card's buttons.
-    draw: (next) => next?.isEqualNode(node.firstChild) || fill(node, next),
+    draw: (card) => refill(node, person, card),
   });
   live.follow(["deskraft.passes", "deskraft.booking"]);
   const show = (shown) => {

@@ -4,7 +4,7 @@
 
 import { Problem } from "../../lib/api.js";
 import { menu } from "../../lib/dialog.js";
-import { byId, el, fill, icon, withTimes } from "../../lib/dom.js";
+import { byId, el, icon, refill, withTimes } from "../../lib/dom.js";
 import { followOwn, onReopened, onReset } from "../../lib/event_stream.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -70,8 +70,9 @@ function draw() {
   byId("bell-count").textContent = String(count || "");
   byId("bell-empty").textContent = translate(inbox.index ? "bell.empty" : "parts.loading");
   byId("bell-empty").hidden = inbox.items.length > 0;
-  fill(
+  refill(
     byId("bell-list"),
+    [],
     inbox.items.map((item) =>
       el(
         "li",

@@ -3,7 +3,7 @@
 
 import { Problem } from "../../lib/api.js";
 import { rowButton } from "../../lib/components.js";
-import { arrange, el, fill, setOutdated, withTimes } from "../../lib/dom.js";
+import { arrange, el, fill, refill, setOutdated, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
@@ -107,7 +107,7 @@ export class Company {
       this.draw(people);
     };
     const count = people.length - shown.length;
-    fill(this.more, count && button(translate("mine.more", { count }), click));
+    refill(this.more, people, count && button(translate("mine.more", { count }), click));
   }
 
   /** Render a button for each colleague who is still to come or is in, in the order of the list. */

@@ -423,7 +423,9 @@ export class BookState {
     const before = this.#day;
     const isSameDate = before?.date === day.date;
     this.#bookings = new Map(bookings.map((booking) => [booking.id, booking]));
-    const cells = isSameDate && before?.space === day.space && before?.merge(day);
+    const isSameSpace =
+      before?.space === day.space || JSON.stringify(before?.space) === JSON.stringify(day.space);
+    const cells = isSameDate && isSameSpace && before?.merge(day);
     if (cells) {
       this.#changed("read", cells);
       return;

@@ -1,7 +1,7 @@
 // The part of a seat's page that books the seat for today. It opens on about an hour from now, so one tap takes a free seat.
 
 import { clusterNow } from "../../lib/clock.js";
-import { el } from "../../lib/dom.js";
+import { el, setText } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { endName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
@@ -91,9 +91,10 @@ export class SeatOffer {
     this.warning.hidden = !ownDesks.length;
     this.button.disabled = Boolean(obstacle);
     this.button.dataset.state = day.over(row, hours.first, hours.last);
-    this.button.textContent = place.here
+    const label = place.here
       ? translate("door.take", { until: endName(place.ends_at) })
       : translate("book.confirm");
+    setText(this.button, label);
     this.cost?.update({ seat_id: place.seat_id, starts_at: place.starts_at, slots: place.slots });
   }
 

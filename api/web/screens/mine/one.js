@@ -1,7 +1,7 @@
 // The screen at a booking's own address, #/booking?id=…, to which emails and notifications lead.
 
 import { itemList, linkButton, pageHead, placeholder } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, refill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -41,7 +41,7 @@ async function show(container, { id }) {
       : empty(translate("mine.notFound"));
   const live = new LiveData(body, {
     read: () => read(id),
-    draw: (found) => keepingFocus(body, () => fill(body, content(found))),
+    draw: (found) => keepingFocus(body, () => refill(body, found, content(found))),
     everyMinute: "draw",
   });
   live.until(followOwn(OWN_EVENTS, live.soon));

@@ -1,7 +1,7 @@
 // The screen for the user's passes: their balances and the ledger of transactions.
 
 import { linkButton, pageHead, placeholder } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, refill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -28,8 +28,9 @@ function show(container) {
   const draw = ([mine, space]) => {
     const book = linkButton(translate("book.title"), hash("book"), "main");
     const limits = limitTexts(mine).map((text) => el("p", { text }));
-    fill(
+    refill(
       body,
+      mine,
       limits,
       mine.balances.length
         ? balanceTable(mine.balances.map((balance) => balanceRow(balance, false)))

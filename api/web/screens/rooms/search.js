@@ -2,7 +2,7 @@
 
 import { clusterNow } from "../../lib/clock.js";
 import { acts, item, itemList, load, rowButton } from "../../lib/components.js";
-import { el, fill, withTimes } from "../../lib/dom.js";
+import { el, fill, refill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { clock, dayName, hoursName, localText } from "../../lib/time.js";
@@ -149,7 +149,12 @@ export class RoomSearch {
       const summary = alternatives.length
         ? note(reason || translate("rooms.taken"), translate("rooms.nearest"))
         : note(reason || (refusal ? reasonOf(refusal) : translate("rooms.none")));
-      return fill(this.results, !items.length && summary, rows.length && itemList(rows));
+      return refill(
+        this.results,
+        [query, items, alternatives],
+        !items.length && summary,
+        rows.length && itemList(rows),
+      );
     });
   }
 

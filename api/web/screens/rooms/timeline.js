@@ -3,7 +3,7 @@
 // The table is an ARIA grid with one tab stop. A click, a tap, a drag or Enter selects free slots of one room.
 
 import { clusterNow } from "../../lib/clock.js";
-import { el, fill, find, findAll } from "../../lib/dom.js";
+import { el, find, findAll, refill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { fitNames } from "../../lib/names.js";
 import { clock, hoursName, overlaps, shortTime, timeName } from "../../lib/time.js";
@@ -71,8 +71,9 @@ export class Timeline {
     fitNames(this.node, day.rows);
     this.sheet.style.setProperty("--slots", day.slots.length);
     this.sheet.classList.toggle("short-slots", day.space.slot_minutes < 30);
-    fill(
+    refill(
       this.table,
+      [],
       el("colgroup", {}, el("col"), el("col", { span: day.slots.length })),
       el("thead", {}, el("tr", {}, el("th", { scope: "col", text: translate("rooms.room") }), headings)),
       el(

@@ -4,7 +4,7 @@
 // The week is for a member with a habit, a fixed desk or a team. Anyone else gets only a check-in that is due.
 
 import { clusterNow, onClock } from "../../lib/clock.js";
-import { arrange, clear, el, fill, find } from "../../lib/dom.js";
+import { arrange, clear, el, fill, find, refill } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -27,7 +27,6 @@ import { toast } from "../../lib/ui.js";
 import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
 import { sendCancel } from "../mine/actions.js";
-import { checkInFrom } from "../mine/data.js";
 import { placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
 import { sendBooking } from "../outcome/index.js";
@@ -45,13 +44,6 @@ const OWN_TYPES = ["choices", "groups", "limits"].map((what) => `deskraft.user.$
 const TEAM_WAIT_MS = 2_000;
 const TEAM_SPREADS = 6;
 const CUSTOMER_HABIT_DAYS = 3; // Two equal visits of a customer may be chance.
-const MINUTE_MS = 60_000;
-
-/** Return a number that changes every minute, as the actions that are due may. */
-const currentMinute = () => Math.floor(clusterNow() / MINUTE_MS);
-
-/** Return whether a booking's check-in has opened or it has begun, which in another time zone may be on any row. */
-const isUnderWay = (booking) => checkInFrom(booking) <= clusterNow();
 
 export class Week {
   /** The ids of the bookings made here, which can still be undone. */
@@ -60,7 +52,6 @@ export class Week {
   rows = new Map();
   /** Changes when another week is chosen. Learning the space from the first read must not count as a change. */
   key = "";
-  todayState = "";
   timer = 0;
   dueAt = Infinity;
   spreadMs = 0;
@@ -107,6 +98,11 @@ export class Week {
   /** Whether the member works with other people here. A customer among strangers gets a plainer screen. */
   get hasTeam() {
     return Boolean(this.data?.has_colleagues || this.data?.team_size);
+  }
+
+  /** The data on which the buttons above and below the days act. */
+  get inputs() {
+    return this.data.days.map((day) => day.bookings);
   }
 
   get space() {
@@ -193,7 +189,6 @@ export class Week {
     this.whom = whom;
     this.key = `${spaceId} ${whom}`;
     clear(this.today);
-    this.todayState = "";
     await this.live.load();
   }
 
@@ -218,19 +213,12 @@ export class Week {
   draw() {
     this.node.classList.toggle("brief", !this.isWanted);
     this.node.classList.toggle("first", !this.data.has_booked);
-    this.drawToday();
+    refill(this.today, this.inputs, todayCards(this));
     this.drawQuestion();
     if (!this.isWanted) return;
     this.drawDays();
     this.drawFoot();
     if (this.list.parentNode !== this.body) fill(this.body, this.list, this.foot);
-  }
-
-  drawToday() {
-    const places = this.data.days.map((day) => [day.bookings, day.fixed_desk]);
-    const state = JSON.stringify([places, currentMinute()]);
-    if (state !== this.todayState) fill(this.today, todayCards(this));
-    this.todayState = state;
   }
 
   /** A member whom others can see is always told so. A hidden member is asked only if the others are colleagues. */
@@ -254,14 +242,9 @@ export class Week {
       if (noPass)
         this.rows.set(noPass, before.get(noPass) ?? el("li", { class: "week-no-pass", text: noPass }));
       previous = day.date;
-      const key = JSON.stringify({
-        day,
-        owner: [this.spaceId, this.whom, this.data.usual_seat_id, this.data.starts, this.data.ends],
-        isFresh: day.bookings.some(({ id }) => this.fresh.has(id)),
-        cancellable: [...day.bookings, day.offer ?? {}].map(mayCancel),
-        minute: (day === days[0] || day.bookings.some(isUnderWay)) && currentMinute(),
-      });
-      this.rows.set(key, before.get(key) ?? dayRow(this, day));
+      const row = dayRow(this, day);
+      const key = JSON.stringify([row.outerHTML, day.bookings, day.time, day.offer]);
+      this.rows.set(key, before.get(key) ?? row);
     }
     arrange(this.list, this.rows.values());
     this.mark();
@@ -280,8 +263,9 @@ export class Week {
       data: { name: "later" },
     });
     const remark = (text) => el("p", { class: "quiet", text });
-    fill(
+    refill(
       this.foot,
+      this.inputs,
       everyWeek(this),
       !days.some(isBeyondHorizon) && later,
       !days.length && remark(translate("week.shut")),
