@@ -187,7 +187,9 @@ async def test_dark_plan_has_a_legend_and_no_white_sheet(demo: str, open_page: O
     page = await open_page("about:blank", scheme="dark")
     async with page.expect_response(lambda response: "/picture" in response.url):
         await page.goto(f"{demo}/#/book?date={date_of(day_after(1))}")
-    await expect(page.locator(".book-plan .book-legend li")).to_have_text(["free", "taken", "yours"])
+    await expect(page.locator(".book-plan .book-legend li")).to_have_text(
+        ["free", "selected", "taken", "yours"]
+    )
     await page.locator(".plan-view image").evaluate("(drawing) => drawing.decode()")
     picture = Image.open(io.BytesIO(await page.locator(".plan-sheet").screenshot())).convert("L")
     assert sum(picture.histogram()[200:]) < 0.02 * picture.width * picture.height

@@ -129,7 +129,7 @@
     - row "Desk A1 Desk A1, 08:00, free Desk A1, 09:00, free Desk A1, 10:00, free Desk A1, 11:00, free Desk A1, 12:00, free Desk A1, 13:00, free Desk A1, 14:00, free Desk A1, 15:00, free Desk A1, 16:00, free Desk A1, 17:00, free Desk A1, 18:00, free Desk A1, 19:00, free Desk A1, 20:00, free Desk A1, 21:00, free":
       - rowheader "Desk A1"
       - gridcell "Desk A1, 08:00, free"
-      - gridcell "Desk A1, 09:00, free" [selected]: ✓
+      - gridcell "Desk A1, 09:00, free" [selected]: ○
       - gridcell "Desk A1, 10:00, free"
       - gridcell "Desk A1, 11:00, free"
       - gridcell "Desk A1, 12:00, free"

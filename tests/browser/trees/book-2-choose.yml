@@ -130,7 +130,7 @@
       - rowheader "Desk A1"
       - gridcell "Desk A1, 08:00, free"
       - gridcell "Desk A1, 09:00, free"
-      - gridcell "Desk A1, 10:00, free" [selected]: ✓
+      - gridcell "Desk A1, 10:00, free" [selected]: ○
       - gridcell "Desk A1, 11:00, free"
       - gridcell "Desk A1, 12:00, free"
       - gridcell "Desk A1, 13:00, free"

@@ -42,7 +42,7 @@ export class Plan {
     this.zones = el("ul", { class: "book-zones" });
     this.view = new Viewport(translate("plan.title"));
     this.view.drawing.setAttribute("aria-hidden", "true");
-    const legend = el("div", { class: "book-legend" }, legendOf(["free", "taken", "mine"]));
+    const legend = el("div", { class: "book-legend" }, legendOf(["free", "chosen", "taken", "mine"]));
     this.node = el(
       "div",
       { class: "book-plan" },
@@ -247,7 +247,8 @@ export class Plan {
       desk.group.classList.toggle("named", Boolean(name));
       desk.face?.remove();
       desk.face = name ? desk.group.appendChild(deskFace(name, desk.faceScale)) : null;
-      desk.mark(chosen ? "✓" : (GLYPHS[state] ?? "–"));
+      const choiceGlyph = state === "mine" ? "✓" : "○"; // A tick always means "booked".
+      desk.mark(chosen ? choiceGlyph : (GLYPHS[state] ?? "–"));
       const words = [translate(`book.state.${state}`), name].filter(Boolean).join(", ");
       desk.title.textContent = `${this.day.rows[row].seat.label}: ${words}`;
     }
