@@ -97,7 +97,7 @@ async def test_page_works_under_path_and_offline(node: Node, open_page: OpenPage
         await page.context.set_offline(True)
         await page.goto(site)
         await expect(row).to_contain_text("10:00–11:00")
-        await expect(page.locator("main")).to_contain_text("You’re offline.")
+        await expect(page.locator("main")).to_contain_text("Last updated")
 
 
 async def test_floor_picture_and_push_notification_work_under_path(

@@ -33,11 +33,11 @@ async def test_own_bookings_are_visible_offline(node: Node, open_page: OpenPage)
     await page.goto(str(node.client.make_url("/")))
     await expect(page.get_by_role("heading", level=1)).to_have_text("My bookings")
     await expect(row).to_contain_text("10:00–11:00")
-    await expect(page.locator("main")).to_contain_text("You’re offline. Last updated ")
+    await expect(page.locator("main")).to_contain_text("Last updated ")
     await assert_accessible(page)
     await page.context.set_offline(False)
     await expect(page.locator("#connection")).to_have_attribute("data-state", "live")
-    await expect(page.get_by_text("You’re offline.")).to_be_hidden()
+    await expect(page.get_by_text("Last updated")).to_be_hidden()
     await log_out(page)
     assert await page.evaluate("[localStorage.getItem('who'), localStorage.getItem('mine')]") == [None, None]
 

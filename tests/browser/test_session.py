@@ -260,10 +260,10 @@ async def test_page_shows_cached_bookings_offline_and_reconnects(
     await expect(page.locator(CHIP)).to_have_attribute("data-state", "reconnecting", timeout=20_000)
     await page.locator("[data-view=mine]").click()
     await expect(row).to_be_visible()
-    await expect(page.locator("main")).to_contain_text("You’re offline. Last updated ")
+    await expect(page.locator("main")).to_contain_text("Last updated ")
     await page.context.set_offline(False)
     await expect(page.locator(CHIP)).to_have_attribute("data-state", "live", timeout=20_000)
-    await expect(page.get_by_text("You’re offline.")).to_be_hidden()
+    await expect(page.get_by_text("Last updated")).to_be_hidden()
     await expect(page.locator("#account")).to_be_visible()
 
 

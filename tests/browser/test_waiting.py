@@ -99,7 +99,7 @@ async def test_book_dates_its_day_while_offline(node, open_page):
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}")
     await expect(bar(page)).to_be_visible()
     await page.context.set_offline(True)
-    await expect(note(page)).to_have_text("You’re offline. Last updated 15:00.")
+    await expect(note(page)).to_have_text("Last updated 15:00.")
     await page.context.set_offline(False)
     await expect(note(page)).to_have_count(0)
 
@@ -116,3 +116,16 @@ async def test_page_that_returns_to_view_reads_again_without_its_stream(node, op
     await booked(node, token, "A1", MONDAY, 10)
     await page.evaluate(turn, False)
     await expect(page.locator("[data-booking]")).to_have_count(1)
+
+
+async def test_note_does_not_cover_a_toast(node, open_page):
+    await node.user()
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
+    await bar(page).locator(".main").click()
+    await bar(page).locator("footer .danger").click()
+    await page.get_by_role("button", name="Undo").focus()  # A focused toast stays.
+    await page.context.set_offline(True)
+    await expect(note(page)).to_contain_text("Last updated")
+    toast = await page.locator(".toast").bounding_box()
+    assert (await note(page).bounding_box())["y"] >= toast["y"] + toast["height"]
+    await page.context.set_offline(False)

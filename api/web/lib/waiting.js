@@ -1,20 +1,20 @@
 // The note below the header that says why a screen may not be current: a slow request, or data that could not be renewed.
-// It floats, so nothing moves under a finger when it appears.
+// It floats, so nothing moves under a finger when it appears. An outage itself is announced only by the header.
 
-import { onAsking, onConnection } from "./api.js";
-import { byId, el, fill, icon } from "./dom.js";
+import { isConnected, onAsking, onConnection } from "./api.js";
+import { byId, el, fill, findAll, icon } from "./dom.js";
 import { translate } from "./i18n.js";
 import { dateOf, localText, momentName, timeName, today, withFallbackZone, zoneHere } from "./time.js";
 import { spinner } from "./ui.js";
 
 const SLOW_MS = 400;
+const TOAST_GAP_PIXELS = 8;
 const GAP_MS = 50; // Requests that follow each other this closely count as one wait.
 
 const note = el("p", { id: "waiting", popover: "manual" });
 
 /** @type {Map<object, { readAt: number, hasFailed: boolean }>} The data on the screen, by the object that reads it. */
 const shownData = new Map();
-let connection = "live";
 let isAsking = false;
 let isSlow = false;
 let slowTimer = 0;
@@ -32,11 +32,11 @@ export function clearShownData(reader) {
 }
 
 function content() {
-  const old = [...shownData.values()].filter(({ hasFailed }) => hasFailed || connection !== "live");
-  if (!old.length) return isSlow ? [spinner(), translate("parts.waiting")] : [];
+  const old = [...shownData.values()].filter(({ hasFailed }) => hasFailed || !isConnected());
+  if (!old.length) return isSlow && isConnected() ? [spinner(), translate("parts.waiting")] : [];
   const since = localText(Math.min(...old.map(({ readAt }) => readAt)), zoneHere());
   const when = withFallbackZone(dateOf(since) === today(zoneHere()) ? timeName(since) : momentName(since));
-  return [icon("warning"), translate(connection === "reconnecting" ? "mine.since" : "parts.since", { when })];
+  return [icon("warning"), translate(isConnected() ? "parts.since" : "parts.updated", { when })];
 }
 
 function draw() {
@@ -46,6 +46,17 @@ function draw() {
     note.role = nodes.at(-1) === translate("parts.waiting") ? null : "status";
     byId("main").append(fill(note, nodes));
     note.showPopover(); // A popover lies above the dialogs that are open.
+  }
+}
+
+/** Move the note below the toasts that it would cover. */
+function avoidToasts() {
+  if (!note.isConnected) return;
+  note.style.top = "";
+  for (const toast of findAll(document, ".toast")) {
+    const [own, other] = [note, toast].map((node) => node.getBoundingClientRect());
+    const covers = own.top < other.bottom && other.top < own.bottom && other.left < own.right;
+    if (covers) note.style.top = `${other.bottom + TOAST_GAP_PIXELS}px`;
   }
 }
 
@@ -69,8 +80,6 @@ onAsking((count) => {
 
 // A new screen replaces the content of the main area.
 if (byId("main")) new MutationObserver(draw).observe(byId("main"), { childList: true });
+new MutationObserver(avoidToasts).observe(document.body, { childList: true, subtree: true });
 
-onConnection((state) => {
-  connection = state;
-  draw();
-});
+onConnection(draw);

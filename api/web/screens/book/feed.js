@@ -4,7 +4,7 @@
 // response's log index are skipped, and events that arrive during a fetch are queued until it ends, so a slot never
 // reverts to an older state.
 
-import { onConnection } from "../../lib/api.js";
+import { isConnected, onConnection } from "../../lib/api.js";
 import { clusterNow, onClock } from "../../lib/clock.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { Listeners } from "../../lib/listeners.js";
@@ -32,6 +32,11 @@ const SLOT_SPREADS = 3; // A large space adds the usual spread for each of the t
 const RETRY_MS = 5_000;
 const LONGEST_DAYS = 8; // A booking that overlaps a day has begun at most this many days before.
 const DAY_MS = 86_400_000;
+
+/** Rethrow an error, unless it is an outage that the header already announces. */
+function ignoreOutage(problem) {
+  if (problem.status !== 503 || isConnected()) throw problem;
+}
 
 export class DayFeed {
   /** @type {any[] | null} Events queued while the day is being fetched, or null if no fetch is in progress. */
@@ -118,7 +123,7 @@ export class DayFeed {
   reload(wait = DEBOUNCE_MS, name = "reload", work = () => this.load()) {
     if (this.state.isClosed) return;
     clearTimeout(this.timers[name]);
-    this.timers[name] = setTimeout(() => busy(null, work), wait);
+    this.timers[name] = setTimeout(() => busy(null, () => work().catch(ignoreOutage)), wait);
   }
 
   /** Schedule `work` for an event that reaches all open pages, which must not all read at the same moment. */
