@@ -195,10 +195,10 @@ async def test_missing_check_in_is_amber_only_where_check_in_is_required(
     page = await open_busy_desk(node, open_page, "desk?as=list")
     await expect(booking_row(page, "alice").locator("[data-act=absent]")).to_be_attached()
     await expect(page.locator(".desk .warn")).to_have_count(0)
-    await expect(page.locator(".desk")).not_to_contain_text("not checked in")
+    await expect(page.locator(".view-desk")).not_to_contain_text("not checked in")
     await called(node, await node.admin(), "/api/v1/admin/spaces/hq/checkin", {"grace_minutes": 60})
     await expect(booking_row(page, "alice").locator(".warn")).to_contain_text("not checked in")
-    await expect(page.locator(".desk")).to_contain_text("not checked in: 2")
+    await expect(page.locator(".desk-sum")).to_contain_text("not checked in: 2")
 
 
 async def test_undo_of_no_show_restores_started_booking(node: Node, open_page: OpenPage) -> None:

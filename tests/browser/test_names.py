@@ -70,6 +70,9 @@ async def test_staff_books_extends_and_ends_booking_for_member(
     hours = page.locator(".desk-row[aria-hidden] span")
     await expect(hours.first).to_have_text("10:00")
     await check_layout(page)
+    if device == "desktop":
+        controls = await page.locator(".desk-controls:has(.desk-past)").bounding_box()
+        assert controls["height"] < 60, "the search, the view and the earlier hours must share one line"
     await page.locator(".desk-past").click()
     await expect(hours.first).to_have_text("08:00")
     await page.locator(".segmented [value=list]").click()

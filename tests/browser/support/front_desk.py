@@ -39,7 +39,7 @@ async def open_desk(node: Node, open_page: OpenPage, **options: Any) -> Page:
         "clerk",
         PASSWORD,
     )
-    await expect(page.locator(".desk [role=status]")).to_be_visible()
+    await expect(page.locator(".desk-sum")).to_be_visible()
     return page
 
 
