@@ -4,7 +4,7 @@
 // machine, is withdrawn before the page sees it. So is a press beside all buttons, which might leave the screen.
 
 (() => {
-  const NOTICE_MS = 700;
+  const NOTICE_MS = 850; // Just under the second for which the page holds a button.
   const QUIET_MS = 400; // Longer than the page waits between an event and its read.
 
   let position = null;
@@ -96,6 +96,10 @@
     untilChange() {
       const before = current;
       return until(() => (current && current !== before) || isAtRest());
+    },
+    untilAfterChange(delayMs) {
+      const dueAt = changedAt + delayMs;
+      return until(() => dueAt === Infinity || performance.now() >= dueAt);
     },
     wasDeliberate: () => firstPress?.isDeliberate,
     async atRest() {

@@ -67,3 +67,8 @@ class Finger:
         else:
             await self.page.mouse.click(*self.position)
         return bool(await self.page.evaluate("finger.wasDeliberate()"))
+
+    async def press_late(self, delay_ms: int) -> None:
+        """Press this long after the button under the finger has changed, or at once if it has not."""
+        await self.page.evaluate("delay => finger.untilAfterChange(delay)", delay_ms)
+        await self.press()

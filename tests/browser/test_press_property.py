@@ -1,7 +1,8 @@
 """A seeded random walk that presses as a finger does, on Book, My bookings and the front desk.
 
 The user chooses a button, and keeps a finger or the focus on it. Another person may then change what
-stands there. The user presses, and again as soon as the screen changes. The line is uneven. After each step:
+stands there. The user presses, and again as soon as the screen changes. Each press that follows a change is repeated
+later within the guard's second. The line is uneven. After each step:
 
 - at most one booking has changed, and in the way that the chosen button and the text beside it said;
 - it has changed if the button stayed as it was until the first press.
@@ -28,6 +29,7 @@ from tests.browser.pages import goto_as, skip_random_delays
 SHORT_WALK = (0, 4)  # The number of a walk, and its steps.
 LONG_WALKS = [pytest.param(number, 24, marks=pytest.mark.nightly) for number in range(1, 3)]
 DELAYS = (0, 0, 0.05, 0.3)  # Seconds.
+LATE_MS = (400, 750)  # The range of a late press, counted from the change.
 DESKS = [f"X{number}" for number in range(10, 100)]  # No desk is booked twice, and a step may take three.
 HOURS = range(11, 21)
 UNDO = ".toast .quiet:not(.only)"
@@ -196,8 +198,11 @@ async def test_page_stores_what_stood_under_the_finger(node, open_page, kind, nu
         if is_disturbed:
             await finger.wait_for_change()
         is_deliberate = await finger.press()
+        if is_disturbed:
+            await finger.press_late(rng.randint(*LATE_MS))
         await finger.wait_for_change()
         await finger.press()
+        await finger.press_late(rng.randint(*LATE_MS))
         await at_rest(page)
 
         changed = [booking for key, booking in (await screen.stored()).items() if booking != before.get(key)]
