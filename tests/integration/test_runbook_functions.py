@@ -18,6 +18,7 @@ from tests.integration.support.proxies import installed
 # Hosts that report their node's state, and fail at any change. The operator's drill uses real ones.
 FAKE_HOSTS = """
 curl() { [[ $ANSWERING == *"${*: -1}"* ]]; }
+deskraft() { printf '{"may_fail": %d}' "$MAY_FAIL"; }
 ssh() {
   case "$*" in
     root@h3*is-active*) echo "$N3_STATE" ;;
@@ -86,11 +87,13 @@ def test_restored_data_goes_only_to_stopped_nodes(workstation: Path, command: st
         assert changed_hosts(workstation, command, state) == [first_host]
 
 
-def test_ready_node_is_not_restarted_while_another_is_down(workstation: Path) -> None:
+def test_ready_node_is_not_restarted_at_the_cost_of_the_majority(workstation: Path) -> None:
+    installed("jq")
     for data in list(workstation.glob("members/*/*.data")):
         data.rmdir()
     two = "http://h1:8001/readyz http://h2:8001/readyz"
     assert changed_hosts(workstation, "start n1", answering=two) == []
+    assert changed_hosts(workstation, "MAY_FAIL=1 start n1", answering=two) == ["h1"]
     assert changed_hosts(workstation, "start n3", answering=two) == ["h3"]
     assert changed_hosts(workstation, "start n1", answering=f"{two} http://h3:8001/readyz") == ["h1"]
 
