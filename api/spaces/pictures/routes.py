@@ -28,6 +28,7 @@ from deskraft.statemachine.limits import (
     MAX_PLACE,
     UNUSED_PICTURE_PART_MS,
 )
+from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.pictures.model import AddPicturePart, PutPicture, RemovePicture, part_id
 from deskraft.statemachine.spaces.pictures.rules import has_room
 from deskraft.statemachine.state import State
@@ -113,7 +114,9 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
     The request body must arrive within two seconds. On a slow connection, upload the file in parts and list their ids in `parts`.
     """
     # Check the role first: a command rejected on apply would still store the image in the log.
-    state, _user = await require_admin(context)
+    state, user = await require_admin(context)
+    if earlier := await _earlier_success(context, state, user.id, body):
+        return empty_response(earlier.index)
     prepared: PutPicture | ApiError
     try:
         prepared = await _command_for(context, state, body)
@@ -143,9 +146,24 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
 )
 async def add_part(context: RequestContext, body: PicturePartBody) -> web.Response:
     """A part that no image uses is deleted after an hour, or earlier if newer parts need the storage."""
-    await require_admin(context)
-    outcome = await submit(context, AddPicturePart(body.content), body)
+    state, user = await require_admin(context)
+    earlier = await _earlier_success(context, state, user.id, body)
+    outcome = earlier or await submit(context, AddPicturePart(body.content), body)
     return json_response(PicturePartView(part_id(body.content)), outcome.index)
+
+
+async def _earlier_success(context: RequestContext, state: State, user_id: str, body: Body) -> Outcome | None:
+    """Return the stored outcome if this request repeats a successful one. Raises `ApiError`.
+
+    On a thin line, another copy of the image in the log would miss its deadline as the first copy did.
+    """
+    key = context.idempotency_key()
+    if key is None:
+        return None
+    outcome = state.outcome_of(user_id, key)
+    if outcome is None or not outcome.ok:
+        return None
+    return await context.stored_outcome(key, body)
 
 
 async def _uploaded_picture(state: State, body: PictureBody) -> Picture:

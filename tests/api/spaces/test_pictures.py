@@ -206,6 +206,26 @@ async def test_multipart_image_upload_strips_metadata_and_is_idempotent(node: No
     )
 
 
+@pytest.mark.parametrize(
+    ("method", "path", "fields", "status"),
+    [("POST", "/api/v1/admin/picture-parts", {}, 200), ("PUT", HQ + "/picture", {"units": 16}, 204)],
+)
+async def test_repeated_upload_adds_no_copy_to_the_log(node: Node, method, path, fields, status) -> None:
+    headers = {"Authorization": f"Bearer {await node.admin()}", "Idempotency-Key": "upload-1"}
+
+    async def upload(data):
+        content = {"content": b64encode(data).decode()}
+        return await node.client.request(method, path, json=content | fields, headers=headers)
+
+    first = await upload(png())
+    index = node.replica.state.index
+    repeat = await upload(png())
+    assert first.status == repeat.status == status
+    assert await repeat.read() == await first.read()
+    assert node.replica.state.index == index
+    await expect_problem(await upload(png(5, 5)), 422, "key-reused")
+
+
 async def test_patching_only_x_and_y_keeps_seat_size(node: Node) -> None:
     admin = await node.admin()
     shape = {"width": 160, "height": 80, "offset_x": 25, "offset_y": 50}
