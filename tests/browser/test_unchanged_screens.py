@@ -71,3 +71,15 @@ async def test_read_without_news_a_minute_later_replaces_no_control(node, open_p
         await page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
     await at_rest(page)
     assert await page.evaluate(REPLACED_CONTROLS) == []
+
+
+async def test_redraw_of_the_focused_row_keeps_the_scroll_position(node, open_page):
+    token = await node.user()
+    for day in range(23, 31):
+        await booked(node, token, "A1", f"2026-11-{day}", 10)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await page.locator("[data-act=menu]").last.focus()
+    position = await page.evaluate("scrollY")
+    await booked(node, token, "A1", "2026-12-01", 10)
+    await expect(page.locator("[data-booking]")).to_have_count(9)
+    assert await page.evaluate("scrollY") == position > 0
