@@ -1,8 +1,8 @@
 """A seeded random walk that presses as a finger does, on Book, My bookings and the front desk.
 
 The user chooses a button, and keeps a finger or the focus on it. Another person may then change what
-stands there. The user presses, and again as soon as the screen changes. Each press that follows a change is repeated
-later within the guard's second. The line is uneven. After each step:
+stands there. The user presses, and again as soon as the screen changes, or later
+within the guard's second. The line is uneven. After each step:
 
 - at most one booking has changed, and in the way that the chosen button and the text beside it said;
 - it has changed if the button stayed as it was until the first press.
@@ -201,8 +201,10 @@ async def test_page_stores_what_stood_under_the_finger(node, open_page, kind, nu
         if is_disturbed:
             await finger.press_late(rng.randint(*LATE_MS))
         await finger.wait_for_change()
-        await finger.press()
-        await finger.press_late(rng.randint(*LATE_MS))
+        delays = [0, rng.randint(*LATE_MS)]
+        # A key repeats only once, because two more would choose the focused desk and book it, as they should.
+        for delay in [rng.choice(delays)] if by_key else delays:
+            await finger.press_late(delay)
         await at_rest(page)
 
         changed = [booking for key, booking in (await screen.stored()).items() if booking != before.get(key)]
