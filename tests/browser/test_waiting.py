@@ -129,3 +129,15 @@ async def test_note_does_not_cover_a_toast(node, open_page):
     toast = await page.locator(".toast").bounding_box()
     assert (await note(page).bounding_box())["y"] >= toast["y"] + toast["height"]
     await page.context.set_offline(False)
+
+
+async def test_note_does_not_cover_a_wrapped_connection_warning(node, open_page):
+    await node.user()
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
+    await expect(bar(page)).to_be_visible()
+    await page.context.set_offline(True)
+    await expect(note(page)).to_contain_text("Last updated")
+    await page.locator("#connection span + span").evaluate("text => { text.innerText = 'View\\nonly' }")
+    warning = await page.locator("#connection").bounding_box()
+    assert (await note(page).bounding_box())["y"] >= warning["y"] + warning["height"]
+    await page.context.set_offline(False)

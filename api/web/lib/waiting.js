@@ -8,7 +8,7 @@ import { dateOf, localText, momentName, timeName, today, withFallbackZone, zoneH
 import { spinner } from "./ui.js";
 
 const SLOW_MS = 400;
-const TOAST_GAP_PIXELS = 8;
+const GAP_PIXELS = 4;
 const GAP_MS = 50; // Requests that follow each other this closely count as one wait.
 
 const note = el("p", { id: "waiting", popover: "manual" });
@@ -49,14 +49,14 @@ function draw() {
   }
 }
 
-/** Move the note below the toasts that it would cover. */
-function avoidToasts() {
+/** Move the note below the connection warning and the toasts that it would cover. */
+function avoidMessages() {
   if (!note.isConnected) return;
   note.style.top = "";
-  for (const toast of findAll(document, ".toast")) {
-    const [own, other] = [note, toast].map((node) => node.getBoundingClientRect());
+  for (const message of findAll(document, "#connection:not([data-state=live]), .toast")) {
+    const [own, other] = [note, message].map((node) => node.getBoundingClientRect());
     const covers = own.top < other.bottom && other.top < own.bottom && other.left < own.right;
-    if (covers) note.style.top = `${other.bottom + TOAST_GAP_PIXELS}px`;
+    if (covers) note.style.top = `${other.bottom + GAP_PIXELS}px`;
   }
 }
 
@@ -80,6 +80,6 @@ onAsking((count) => {
 
 // A new screen replaces the content of the main area.
 if (byId("main")) new MutationObserver(draw).observe(byId("main"), { childList: true });
-new MutationObserver(avoidToasts).observe(document.body, { childList: true, subtree: true });
+new MutationObserver(avoidMessages).observe(document.body, { childList: true, subtree: true });
 
 onConnection(draw);
