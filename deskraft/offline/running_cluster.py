@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 
 import aiohttp
@@ -18,7 +19,10 @@ PROBE_SECONDS = 2.5
 
 def confirm_rollback(config: Config, made_at: datetime, *, yes: bool) -> None:
     """Warn if a node runs at an address of the new cluster, and ask at a terminal. Raises `click.Abort` at a no."""
-    running = asyncio.run(running_at([node.api for node in config.nodes.values()]))
+    apis = [node.api for node in config.nodes.values()]
+    # A program that calls the command may already run an event loop in this thread.
+    with ThreadPoolExecutor(1) as thread:
+        running = thread.submit(lambda: asyncio.run(running_at(apis))).result()
     if not running:
         return
     terminal.echo(
