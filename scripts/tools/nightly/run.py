@@ -41,12 +41,8 @@ SEEDS = 100_000  # More seeds than one run can simulate, so the time limit ends 
 MAX_FINDINGS = 50  # The number of findings reported per part. The part's log contains all of them.
 # One worker per core: with more, tests of elections and deadlines fail for lack of processor time.
 ON_ALL_CORES = ("-n", "auto", "--dist", "worksteal")
-BY_FILE = (
-    "-n",
-    "auto",
-    "--dist",
-    "loadfile",
-)  # A file stays with one worker, whose fixtures its tests share.
+# A file stays with one worker, whose fixtures its tests share.
+BY_FILE = ("-n", "auto", "--dist", "loadfile")
 SABOTAGE = "tests/chaos/test_sabotage.py"
 MAY_FAIL = "tests/chaos/test_may_fail.py"  # One worker would need half an hour for this file.
 # Ordered so that the longest tests start first.

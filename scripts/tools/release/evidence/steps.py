@@ -34,9 +34,8 @@ class Step:
 
     name: str
     command: str
-    inputs: tuple[str, ...] = (
-        product.SERVER_AND_CLIENT
-    )  # An edit to these files and folders repeats the step.
+    # An edit to these files and folders repeats the step.
+    inputs: tuple[str, ...] = product.SERVER_AND_CLIENT
     is_timed: bool = True
     # A last line that begins with this pattern is a miss, which the manual publishes. Any other failure blocks the release.
     miss: str = ""
