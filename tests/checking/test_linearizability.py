@@ -385,3 +385,21 @@ def test_checker_accepts_long_valid_history_quickly(seed: int, spread: float, lo
     report = check_history(random_history(seed, 400, spread, lost, "seat"))
     assert report.ok, report.explanation
     assert report.steps < 400 * 400
+
+
+def test_unanswered_booking_that_a_list_shows_is_placed_before_later_writes() -> None:
+    later = [
+        Operation(cell, f"c{cell}", 0, 9, book(cell, f"b{cell}", "bob"), "ok", index=20 + cell)
+        for cell in range(1, 30)
+    ]
+    history = [
+        Operation(30, "ann", 0, FOREVER, book(0, ""), None),
+        Operation(31, "ann", 1, 2, LIST, listed(("b0", "confirmed", 0)), index=10),
+        Operation(32, "eve", 3, 4, ReadSeat("A1", 0, 30), 0b1, index=11),
+        *later,
+    ]
+    early = Operation(33, "eve", 0, 2.5, book(40, "b40", "eve"), "ok", index=9)
+    stragglers = [
+        Operation(cell, f"c{cell}", 0, FOREVER, book(cell, "", "eve"), None) for cell in range(50, 70)
+    ]
+    assert check_history([*history, early, *stragglers], max_steps=5_000).ok

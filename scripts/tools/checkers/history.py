@@ -80,6 +80,7 @@ class Operation:
     floor: int = 0
     index: int = 0
     position: int = 0  # A write's position within its log entry.
+    listed_at_index: int = 0  # For an unanswered booking, the log index of the first read that lists it.
 
     def __str__(self) -> str:
         end = "?" if math.isinf(self.returned) else f"{self.returned:.4f}"
@@ -147,11 +148,13 @@ def settled(operations: Sequence[Operation]) -> list[Operation]:
     """
     # Maps a booking id to the time it was first listed, its list item and its owner.
     seen: dict[str, tuple[float, Listed, str]] = {}
+    listed_at_index: dict[str, int] = {}
     for operation in operations:
         if isinstance(operation.request, ReadUser) and isinstance(operation.answer, frozenset):
             for line in operation.answer:
                 if line.booking not in seen or operation.returned < seen[line.booking][0]:
                     seen[line.booking] = operation.returned, line, operation.request.user
+                    listed_at_index[line.booking] = operation.index
     cancelled = {
         operation.request.booking: operation.returned
         for operation in sorted(operations, key=lambda operation: -operation.returned)
@@ -175,7 +178,11 @@ def settled(operations: Sequence[Operation]) -> list[Operation]:
             )
             answer = None if math.isinf(shown) else "ok"
             operation = replace(
-                operation, request=request, answer=answer, returned=max(shown, operation.invoked)
+                operation,
+                request=request,
+                answer=answer,
+                returned=max(shown, operation.invoked),
+                listed_at_index=listed_at_index.get(request.booking, 0),
             )
         result.append(operation)
     return result

@@ -96,7 +96,7 @@ class _Return:
 def _place(operation: Operation) -> tuple[float, bool, int]:
     """Return a sort key for the operation's reported log position. Reads sort after the writes of their entry, and unknown positions last."""
     return (
-        operation.index or math.inf,
+        operation.index or operation.listed_at_index or math.inf,
         isinstance(operation.request, ReadSeat | ReadUser),
         operation.position,
     )
