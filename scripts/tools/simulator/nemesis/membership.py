@@ -13,10 +13,12 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from deskraft.node.raft.membership import Change, Configuration
 from scripts.tools.simulator.member import SimNode
+from scripts.tools.simulator.nemesis.outage import FAULTS_END_SECONDS
 from scripts.tools.simulator.nemesis.plan import Fault
 
 if TYPE_CHECKING:
@@ -255,12 +257,17 @@ class Life:
         Also shut down any removed member with an empty log: it may have no address of a current member, and so never learn of its removal.
         """
         for node_id, node in sorted(self._world.nodes.items()):
-            core = node.core
-            if core is not None and core.journal.last_index == 1 and not self.belongs(node_id):
-                self._world.note(f"operator: {node_id} is switched off: it has nothing, and is no member")
-                node.crash()
+            if node.alive:
+                self._stop_if_empty_and_removed(node)
+            elif not self.belongs(node_id):  # A fault's restart may still be due.
+                self._world.at(FAULTS_END_SECONDS, partial(self._stop_if_empty_and_removed, node))
             if not node.alive and node_id not in self._lost and self.belongs(node_id):
                 if node.stopped_because is not None or node.never_started:
                     self._join(node)
                 else:
                     node.boot()
+
+    def _stop_if_empty_and_removed(self, node: SimNode) -> None:
+        if node.core is not None and node.core.journal.last_index == 1 and not self.belongs(node.node_id):
+            self._world.note(f"operator: {node.node_id} is switched off: it has nothing, and is no member")
+            node.crash()
