@@ -110,7 +110,7 @@ export function pendingView({ place, text }, { state }) {
 }
 
 /**
- * Say that no desk is free, and offer otthe chosen hours, other spaces at the chosen hours, and the waitlist.
+ * Say that no desk is free, and offer other hours, other spaces at the chosen hours, and the waitlist.
  * @type {View<FullOffer>}
  */
 export function fullView(offer, context) {
