@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from tests.api.conftest import PASSWORD
+from tests.api.identity_provider import identity_provider
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, open_day
 from tests.browser.owners import MONDAY, booked, own_screen
@@ -49,6 +50,31 @@ async def test_visitor_who_leaves_book_after_the_log_in_reads_not_booked(node, o
     await expect(page.locator(".toast")).to_contain_text(NOT_BOOKED)
     may_answer.set()
     await assert_book_only_offers(page, node, alice)
+
+
+async def test_visitor_who_returns_from_single_sign_on_reads_not_booked(node, open_page):
+    async with identity_provider(node):
+        page = await press_book_as_visitor(node, open_page)
+        async with page.expect_response("**/me/week*"):
+            await page.get_by_role("link", name="Continue with Corp").click()
+    await expect(page.locator(".toast")).to_contain_text(NOT_BOOKED)
+    await bar(page).locator(".main").click()
+    await expect(bar(page)).to_have_attribute("data-mode", "done")
+    assert await page.get_by_text("Not booked").count() == 0
+
+
+async def test_visitor_who_reloads_after_the_log_in_reads_not_booked_once(node, open_page):
+    alice = await node.user()
+    page = await press_book_as_visitor(node, open_page)
+    may_answer = await hold_requests(page, "/me/week")
+    async with page.expect_request("**/me/week*"):
+        await page.keyboard.press("Enter")
+    await page.reload(wait_until="commit")
+    may_answer.set()
+    await expect(page.locator(".toast")).to_contain_text(NOT_BOOKED)
+    await page.reload()
+    await assert_book_only_offers(page, node, alice)
+    assert await page.locator(".toast").count() == 0
 
 
 async def test_visitors_press_ends_with_the_log_out(node, open_page):
