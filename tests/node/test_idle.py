@@ -57,7 +57,7 @@ def test_follower_is_not_idle_shortly_before_election_timeout() -> None:
 def test_idle_tick_interval_is_consistent_with_other_timeouts() -> None:
     assert IDLE_TICK_SECONDS < FOLLOWER_TICK_SECONDS < STALL_SECONDS, "it would be taken for a pause"
     assert IDLE_TICK_SECONDS <= HEARD_SECONDS, "a hung disk would be noticed late"
-    assert ELECTION_SECONDS[0] / 2 > IDLE_TICK_SECONDS + engine.HEARTBEAT_SECONDS
+    assert ELECTION_SECONDS[0] / 2 > IDLE_TICK_SECONDS + engine.APPEND_PERIOD_SECONDS
     assert ELECTION_SECONDS[0] / 2 > FOLLOWER_TICK_SECONDS, "an election would begin late"
     assert SKIP_SECONDS + IDLE_TICK_SECONDS < engine.LEADER_FALLBACK_SECONDS / 2
     assert (

@@ -74,7 +74,7 @@ COMPARED_OFTEN = {  # Make members compare their full states several times in a 
 }
 # Halve the production heartbeat rate, because heartbeats are most of an idle cluster's messages.
 SPEAKS_SELDOM = {
-    "deskraft.node.raft.engine.HEARTBEAT_SECONDS": 0.1,
+    "deskraft.node.raft.engine.APPEND_PERIOD_SECONDS": 0.1,
     "deskraft.node.raft.core.HEARTBEAT_SECONDS": 0.4,
 }
 # Purge disks several times per run, so that every account erased in a run is purged by its end.
