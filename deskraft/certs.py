@@ -146,8 +146,8 @@ def renew(node_ids: tuple[str, ...], folder: Path, days: int) -> None:
     """Issue new certificates and keys for the same hosts.
 
     Renews the named nodes, or by default all nodes that have a certificate of this CA. It needs ca.key in the
-    CA's folder. Copy the files to the machines, then run deskraft cluster reload; no restart is needed. No certificate
-    outlasts the CA, which is valid for ten years.
+    CA's folder. Copy the files to the machines, then run deskraft cluster reload; no restart is needed. No
+    certificate outlasts the CA, which is valid for ten years.
 
     \b
     Examples:
@@ -167,7 +167,7 @@ def renew(node_ids: tuple[str, ...], folder: Path, days: int) -> None:
 
 
 def _own_node_ids(authority: Authority) -> list[str]:
-    """Return the ids of the CA's own certificates, and name the folder's other certificates on standard error."""
+    """Return the ids of the CA's own certificates, and name the folder's other ones on standard error."""
     node_ids = []
     for node_id in authority.node_ids():
         if authority.is_foreign(node_id):

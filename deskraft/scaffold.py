@@ -114,7 +114,8 @@ def write_folders(path: Path, config: Config) -> str:
             return (
                 f"No folders were written for the hosts, because {no_permissions_text(path.parent)}.\n"
                 "Run this command again in a new folder in your Linux home folder, and use the files and the "
-                f"recovery key that it gives there. Delete {path.name}, certs, environment and secret from the drive."
+                "recovery key that it gives there. "
+                f"Delete {path.name}, certs, environment and secret from the drive."
             )
         return (
             f"No folders were written for the hosts ({error}). Each host needs {path.name}, environment, secret, "

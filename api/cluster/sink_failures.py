@@ -28,7 +28,10 @@ def sink_failure(state: State, sink: Sink, now_ms: int, node_id: str) -> Failure
         remedy = f"Repair the receiver, then: deskraft sink resume {sink.id}"
     elif failing := _failing(state, sink, now_ms - LASTING_MS):
         kind, (since_ms, why) = "sink-failing", failing
-        remedy = f"Repair the receiver or its settings, and the waiting events follow: deskraft sink show {sink.id}"
+        remedy = (
+            "Repair the receiver or its settings, and the waiting events follow: "
+            f"deskraft sink show {sink.id}"
+        )
     else:
         return None
     # The rest of a webhook's URL may hold a secret.

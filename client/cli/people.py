@@ -47,7 +47,7 @@ async def named(client: Client, people: Sequence[PersonView], text: str) -> Pers
 
 
 def _warn_of_rivals(text: str, chosen_id: str, results: Sequence[PersonView | ProfileView]) -> None:
-    """Warn on standard error if the results of a search for an address show that it names several accounts."""
+    """Warn on standard error if the search results show that an address names several accounts."""
     address = text.strip().casefold()
     accounts = {
         person.id: f"{person.login} ({person.id})" for person in results if _is_named_by(person, address)
@@ -64,7 +64,8 @@ def _warn_of_rivals(text: str, chosen_id: str, results: Sequence[PersonView | Pr
 def _is_named_by(person: PersonView | ProfileView, address: str) -> bool:
     """Return whether a result of a search for the address has it as its login or as its email address.
 
-    The server reveals only imported addresses. Any other owner is a result that no part of a login or name explains.
+    The server reveals only imported addresses. Any other owner is a result that no part of a login or name
+    explains.
     """
     login, name = person.login.casefold(), (person.display_name or "").casefold()
     imported = (getattr(person, "email", None) or "").casefold()

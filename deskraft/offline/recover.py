@@ -80,11 +80,11 @@ def recover(
 ) -> None:
     """Rebuild a cluster from its nodes' stopped data folders.
 
-    It verifies the folders, also those in data_dir, and creates a new cluster from the most complete one. It first
-    shows the new nodes and what may be lost, and asks; without a terminal it continues only with --yes. If the
-    nodes of cluster.yml include a removed node or omit the survivor, it stops and asks for --members. Old folders
-    are renamed and kept, and nodes of the old cluster are refused. The folder of a node that stopped because its
-    state differed from a majority's is used only if no other is intact.
+    It verifies the folders, also those in data_dir, and creates a new cluster from the most complete one. It
+    first shows the new nodes and what may be lost, and asks; without a terminal it continues only with --yes.
+    If the nodes of cluster.yml include a removed node or omit the survivor, it stops and asks for --members.
+    Old folders are renamed and kept, and nodes of the old cluster are refused. The folder of a node that
+    stopped because its state differed from a majority's is used only if no other is intact.
 
     Use it when a majority of the voters' disks is permanently lost. Writes that only they had stored are gone, and
     all sessions, access tokens, invitations and password reset links are revoked.
@@ -228,8 +228,9 @@ def _describe_effects(survivor: Survivor) -> str:
     ]
     if survivor.diverged:
         lines.append(
-            f"DIVERGED: the state of {survivor.node_id} differed from a majority's ({survivor.diverged}), and "
-            "no other folder is intact. Any wrong row in it passes to the new cluster; a backup may be safer."
+            f"DIVERGED: the state of {survivor.node_id} differed from a majority's ({survivor.diverged}), "
+            "and no other folder is intact. Any wrong row in it passes to the new cluster; "
+            "a backup may be safer."
         )
     if survivor.keeps_sessions:
         lines += _describe_steps(survivor)

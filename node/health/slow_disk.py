@@ -55,7 +55,8 @@ class SlowDisk:
                 self._tried_at = now
                 self._note(
                     f"this node's disk is slow, so it hands leadership over to {peer_id}: "
-                    f"a sync takes {own_seconds * 1000:.0f} ms here, and {faster[peer_id] * 1000:.0f} ms there"
+                    f"a sync takes {own_seconds * 1000:.0f} ms here, "
+                    f"and {faster[peer_id] * 1000:.0f} ms there"
                 )
                 return
 

@@ -56,7 +56,10 @@ def peer_distances(core: Core, reports: Reports) -> dict[str, float]:
 
 
 def has_spare_voter(core: Core, reports: Reports) -> bool:
-    """Return whether more than a majority are reachable and sync quickly, so that commits need no single follower."""
+    """Return whether more than a majority are reachable and sync quickly.
+
+    Commits then need no single follower.
+    """
     configuration = core.journal.membership.configuration
     voter_ids = reports.keys() & configuration.voters
     usable = [voter_id for voter_id in voter_ids if sync_seconds(reports, voter_id) < USABLE_SYNC_SECONDS]
@@ -74,7 +77,7 @@ def would_serve(core: Core, peer_id: str, reports: Reports) -> bool:
 
 
 def hand_over(core: Core, peer_id: str, reports: Reports, now: float) -> bool:
-    """Start a transfer if the peer has caught up, and has working links to every node that this leader reaches.
+    """Start a transfer if the peer has caught up, and has working links to the leader's reachable peers.
 
     Return whether it has started. The transfer itself refuses a learner, and a voter whose clock is wrong.
     """

@@ -124,7 +124,10 @@ class Ledger:
                 return
 
     def warn_of_rival(self, state: State, row: Row, name: str, text: str, user: User) -> bool:
-        """Warn if `text`, from the field `name`, names another account beside `user`. Return whether it does."""
+        """Warn if `text`, from the field `name`, names another account beside `user`.
+
+        Return whether it does.
+        """
         rival = rival_of(state, text, user)
         if rival is not None:
             accounts = f"{user.login} ({user.id}), {rival.login} ({rival.id})"

@@ -19,8 +19,8 @@ _DETAILS = {
     "hidden-rows": "rows that the sheet hides or strikes out are read like the others",
     "letters-lost": 'the export has turned letters into "?", so export the list again as UTF-8',
     "login-as-guest": "these logins have no account, so their past bookings are stored as guest bookings",
-    "two-accounts": "this address is one account's login and another's email address, and the import uses the first "
-    "of {topic}",
+    "two-accounts": "this address is one account's login and another's email address, "
+    "and the import uses the first of {topic}",
     "whole-day": "rows without times are booked from opening to closing",
     "passes-charged": "these bookings spend passes; if they are paid already, import them as paid",
 }

@@ -92,8 +92,9 @@ def _packed_header(
 def _with_quoted_rows_split(plain: Body) -> Body:
     """Split the rows that are quoted whole below an ordinary CSV header.
 
-    Excel quotes only the rows that need it. Among ordinary rows, a single cell may also be a section's heading
-    or a footnote, so it counts as a packed row only if it has an address or a quoted value among its parts.
+    Excel quotes only the rows that need it. Among ordinary rows, a single cell may also be a section's
+    heading or a footnote, so it counts as a packed row only if it has an address or a quoted value among its
+    parts.
     """
     delimiter = plain.header.record.delimiter
 
@@ -146,7 +147,10 @@ def _lone_text(cells: Sequence[str]) -> str:
 
 
 def _hides_cells(text: str, delimiter: str) -> bool:
-    """Return whether the text splits into an address and other values. `Berg, Ann <ann@example.org>` does not."""
+    """Return whether the text splits into an address and other values.
+
+    `Berg, Ann <ann@example.org>` does not.
+    """
     if "@" not in text:
         return False
     parts = [part for part in split_line(text, delimiter) if part.strip()]

@@ -43,10 +43,10 @@ _SECRETS = re.compile(
 def doctor() -> None:
     """Diagnose current and imminent problems, and suggest fixes.
 
-    The command checks that the cluster survives a failure. It compares the nodes' clocks, addresses, secrets, versions,
-    certificates, disks, open files, memory and time zones, checks backups, registration, undelivered emails, sinks and
-    public holidays, and tests event streams through public_url.
-    It changes nothing. It needs an administrator, except on a node's own machine. The exit status is 1 if there are
+    The command checks that the cluster survives a failure. It compares the nodes' clocks, addresses, secrets,
+    versions, certificates, disks, open files, memory and time zones, checks backups, registration,
+    undelivered emails, sinks and public holidays, and tests event streams through public_url. It changes
+    nothing. It needs an administrator, except on a node's own machine. The exit status is 1 if there are
     findings, otherwise 0.
 
     \b
