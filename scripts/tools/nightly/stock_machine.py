@@ -13,11 +13,12 @@ import sys
 import tempfile
 from pathlib import Path
 
+from scripts.tools.product import ROOT
 from scripts.tools.release.wheel import copy_source
 
 # Root's own Python may lie in a folder that other users cannot read.
 SYSTEM_PROGRAMS = ("/usr/local/bin", "/usr/bin", "/bin")
-ORDINARY_USER = "nobody"
+AS_ORDINARY_USER = ROOT / ".ci" / "as-ordinary-user"
 TIME_ZONE = "Pacific/Kiritimati"  # UTC+14, where the date differs from UTC's for most of the day.
 YEARS_AHEAD = 9
 FAKE_CLOCK = {
@@ -27,7 +28,7 @@ FAKE_CLOCK = {
 }
 # libfaketime 0.9.10 shifts the deadline of clock_nanosleep, so Python's time.sleep fails. This .pth line makes it use select.
 SLEEP_BY_SELECT = "import select, time; time.sleep = lambda seconds, wait=select.select: wait([], [], [], seconds) and None\n"
-INSTALL = "import sys; sys.path.insert(0, 'scripts'); import programs; programs.install([])"
+INSTALL = "import sys; sys.path.insert(0, 'deskraft/scripts'); import programs; programs.install([])"
 
 
 def link_programs_except_git(folder: Path) -> None:
@@ -55,22 +56,17 @@ def run_first_tier(home: Path) -> int:
     export = copy_source(home / "deskraft")
     link_programs_except_git(home / "bin")
     environment = environment_of(home)
-    as_user = []
-    if os.geteuid() == 0:
-        subprocess.run(["chown", "--recursive", "--no-dereference", ORDINARY_USER, home], check=True)
-        as_user = ["setpriv", f"--reuid={ORDINARY_USER}", "--regid=65534", "--clear-groups"]
+    as_user = [str(AS_ORDINARY_USER), str(home)]
     # The installation needs the real clock, because the registries' certificates expire.
-    installation = subprocess.run(
-        [*as_user, "python3", "-c", INSTALL], cwd=export, env=environment, check=False
-    )
+    installation = subprocess.run([*as_user, "python3", "-c", INSTALL], env=environment, check=False)
     if installation.returncode:
         print("The installation for an ordinary user failed. On Debian and Ubuntu, it needs python3-venv")
         return 2
     (packages,) = export.glob(".venv/lib/python*/site-packages")
     (packages / "sleep_by_select.pth").write_text(SLEEP_BY_SELECT)
     environment["PATH"] = f"{export}/.venv/bin:{environment['PATH']}"
-    command = [*as_user, "faketime", "-m", "-f", f"+{YEARS_AHEAD}y", "./scripts/test"]
-    return subprocess.run(command, cwd=export, env=environment | FAKE_CLOCK, check=False).returncode
+    command = [*as_user, "faketime", "-m", "-f", f"+{YEARS_AHEAD}y", "deskraft/scripts/test"]
+    return subprocess.run(command, env=environment | FAKE_CLOCK, check=False).returncode
 
 
 def main() -> int:
