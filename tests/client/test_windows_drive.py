@@ -105,7 +105,8 @@ def test_drive_that_refuses_chmod_and_hard_links_is_named(drive, demo, monkeypat
     monkeypatch.setattr(os, "link", Mock(side_effect=REFUSED))
     result = CliRunner().invoke(main, ["init", "--config", str(drive / "cluster.yml"), *HOSTS])
     assert result.exit_code == 2 and CAUSE in result.stderr
-    assert CAUSE in demo(drive)
+    # The demo would use the cluster.yml of `init --host`, whose data folder is the real /var/lib/deskraft.
+    assert CAUSE in demo(drive / "demo")
 
 
 @pytest.mark.parametrize(
