@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -17,6 +15,7 @@ from deskraft.offline.init import init
 from scripts.tools.operator_drill.runbook_runner import RUNBOOK, blocks_of
 from tests.docs.reading import Block, blocks
 from tests.docs.support.repository import ROOT
+from tests.shell_programs import assert_programs_were_found, restricted_path
 
 pytestmark = pytest.mark.system
 
@@ -46,15 +45,17 @@ date() { echo today; }
 
 
 def shell(folder: Path, script: str, **variables: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
+    done = subprocess.run(
         ["bash", "-c", script],
         cwd=folder,
-        env={"PATH": f"{Path(sys.executable).parent}:{os.defpath}", "HOME": str(folder), **variables},
+        env={"PATH": restricted_path(folder, "deskraft"), "HOME": str(folder), **variables},
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
         check=False,
     )
+    assert_programs_were_found(done.stderr)
+    return done
 
 
 @pytest.mark.parametrize("block", HARMFUL_BLOCKS, ids=str)

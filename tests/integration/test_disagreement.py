@@ -7,9 +7,7 @@ import os
 import re
 import shutil
 import signal
-import sys
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 
@@ -25,6 +23,7 @@ from scripts.tools.cluster.cluster import (
     running_cluster,
 )
 from tests.integration.support.proxies import installed
+from tests.shell_programs import assert_programs_were_found, restricted_path
 
 # The nodes compare their rows often and keep a short log. SIGWINCH moves every booking to another seat, in memory only.
 FAULTY_NODE = """
@@ -64,7 +63,7 @@ async def type_block(cluster: ProcessCluster, block: str) -> tuple[int, str]:
         *("bash", "-ec", FUNCTIONS + block),
         cwd=cluster.folder,
         env={
-            "PATH": f"{Path(sys.executable).parent}:{os.defpath}",
+            "PATH": restricted_path(cluster.folder, "deskraft"),
             "XDG_CONFIG_HOME": str(cluster.folder / "sessions"),
             "DESKRAFT_SERVER": ",".join(cluster.urls),
             "DESKRAFT_PASSWORD": ADMIN_PASSWORD,
@@ -87,6 +86,7 @@ async def type_block(cluster: ProcessCluster, block: str) -> tuple[int, str]:
                 output += line.decode()
                 continue
         shell.stdin.write(b"\n")
+    assert_programs_were_found(output)
     return await shell.wait(), output
 
 

@@ -6,7 +6,6 @@ Each host is a folder without a node. The operator's drill types the same pages 
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -18,6 +17,7 @@ import pytest
 from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.operator_drill.runbook_runner import blocks_of, stop_line_of, text_of
 from tests.integration.support.proxies import installed
+from tests.shell_programs import assert_programs_were_found, restricted_path
 
 NUMBERS = (1, 2, 3)
 # A host's file `state` has what `systemctl is-active` prints. A host without a folder is unreachable.
@@ -25,8 +25,10 @@ NUMBERS = (1, 2, 3)
 STAND_INS = r"""
 ssh() (
   cd "../${1#root@}" 2> /dev/null || exit 255
-  command=${2//\/etc\//$PWD/etc/}
-  eval "${command//\/var\//$PWD/var/}"
+  # Unlike $PWD, this path of the host's folder never contains a space, /etc/ or /var/.
+  exec {root}< .
+  command=${2//\/etc\///dev/fd/$root/etc/}
+  eval "${command//\/var\///dev/fd/$root/var/}"
 )
 systemctl() {
   case $1 in
@@ -44,7 +46,7 @@ curl() {
 }
 apt-get() { :; }
 chown() { :; }
-nft() { :; }  # The real program would change the firewall of the machine that runs the tests.
+nft() { :; }
 deskraft() { [[ $* != *status* ]] || echo '{"may_fail": 1}'; }
 """
 CONFIG = """\
@@ -77,15 +79,17 @@ class Site:
         return [file.read_text().strip() for file in sorted(self.root.glob("*/state"))]
 
     def type(self, commands: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(
+        done = subprocess.run(
             ["bash", "-c", f'{STAND_INS}. "$0" 2> /dev/null\n{commands}', ROOT / "deploy/runbook.sh"],
             cwd=self.desk,
-            env={"PATH": os.environ["PATH"], "ROOT_OF_HOSTS": str(self.root)},
+            env={"PATH": restricted_path(self.root), "ROOT_OF_HOSTS": str(self.root)},
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
             check=False,
         )
+        assert_programs_were_found(done.stderr)
+        return done
 
     def play(self, page: str) -> subprocess.CompletedProcess[str]:
         return self.type("".join(blocks_of(page)))
@@ -99,7 +103,7 @@ def write(path: Path, text: str) -> None:
 @pytest.fixture
 def site(tmp_path: Path) -> Site:
     installed("jq")
-    site = Site(tmp_path)
+    site = Site(tmp_path / "var/any site")  # A contributor's TMPDIR may have such a path.
     for name in ("deskraft.deb", "secret", "environment", "certs/ca.pem", "certs/ca.key"):
         write(site.desk / name, "current")
     write(site.desk / "cluster.yml", CONFIG)
@@ -117,6 +121,11 @@ def site(tmp_path: Path) -> Site:
 
 def contents(folder: Path) -> dict[str, str]:
     return {str(file.relative_to(folder)): file.read_text() for file in folder.rglob("*") if file.is_file()}
+
+
+def test_program_without_a_stand_in_does_not_run_and_fails_the_test(site: Site) -> None:
+    with pytest.raises(AssertionError, match="uname: command not found"):
+        site.type("on n1 uname")
 
 
 @pytest.mark.parametrize("state", ["inactive", "active"])
