@@ -28,7 +28,7 @@ def pytest_configure() -> None:
 
 def _bypass_proxy_on_loopback() -> None:
     """Keep the proxy itself, because some tests install packages with pip or npm."""
-    hosts = os.environ.get("no_proxy") or os.environ.get("NO_PROXY")  # noqa: SIM112 - both are in use
+    hosts = os.environ.get("no_proxy") or os.environ.get("NO_PROXY")
     if not hosts:
         hosts = LOOPBACK
     elif hosts != "*":  # The star means every host only if it stands alone.
