@@ -82,6 +82,25 @@ def test_installation_overrides_pips_user_setting(tmp_path, monkeypatch):
     environment._install("nothing", *arguments)
 
 
+@pytest.mark.parametrize(
+    ("has_systemd", "required", "installs_servers"), [(True, "", False), (True, "1", True), (False, "", True)]
+)
+def test_root_installs_no_server_that_a_contributors_systemd_would_start(
+    has_systemd, required, installs_servers, tmp_path, monkeypatch, capsys
+):
+    calls = []
+    monkeypatch.setattr(environment, "SYSTEMD", tmp_path if has_systemd else tmp_path / "absent")
+    monkeypatch.setattr(environment, "_apt_get_once", lambda *arguments: calls.extend(arguments))
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    monkeypatch.setattr("shutil.which", {"apt-get": "/usr/bin/apt-get"}.get)
+    monkeypatch.setenv("DESKRAFT_REQUIRE_PROGRAMS", required)
+    environment.apt_install(["chromium", "nginx"], "the tests")
+    environment.ensure_program("etcd", "the peer etcd", "etcd-server")
+    assert "chromium" in calls
+    assert ("nginx" in calls) == ("etcd-server" in calls) == installs_servers
+    assert "sudo apt-get install etcd-server" in capsys.readouterr().out
+
+
 def test_terminal_shows_newest_line_in_place_and_erases_it(capsys, monkeypatch):
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     monkeypatch.setenv("COLUMNS", "15")
