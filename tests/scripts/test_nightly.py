@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import json
+import re
 from types import SimpleNamespace
 
 import pytest
@@ -20,7 +21,8 @@ def test_paths_listed_by_nightly_run_exist() -> None:
 def test_lighthouse_and_mutants_run_only_on_demand() -> None:
     assert run._arguments([]).parts == [
         "planted",
-        "variants",
+        "other-variants",
+        "end-to-end",
         "documents",
         "tests",
         "stock",
@@ -29,6 +31,18 @@ def test_lighthouse_and_mutants_run_only_on_demand() -> None:
         "simulation",
     ]
     assert run._arguments(["--only", "page,mutants,storm"]).parts == ["page", "mutants", "chaos"]
+
+
+def test_variants_names_both_of_its_halves() -> None:
+    assert run._arguments(["--only", "end-to-end"]).parts == ["end-to-end"]
+    assert run._arguments(["--only", "variants,end-to-end"]).parts == ["other-variants", "end-to-end"]
+
+
+def test_steps_of_a_release_name_the_parts_that_no_schedule_runs() -> None:
+    steps = (run.ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8").partition("## Make a release")[2]
+    commands = re.findall(r"\./scripts/nightly (--only [^`\n]*)", steps)
+    parts = {part for command in commands for part in run._arguments(command.split()).parts}
+    assert parts >= {"tests", "stock", "documents", "end-to-end", "api"}
 
 
 def test_verdict_names_failed_and_skipped_tests(tmp_path, monkeypatch, capsys) -> None:
@@ -47,11 +61,11 @@ def test_verdict_names_failed_and_skipped_tests(tmp_path, monkeypatch, capsys) -
 
 
 def test_summary_of_a_part_has_each_of_its_pytest_runs(tmp_path, monkeypatch) -> None:
-    last_lines = iter(["1 failed", "2 passed", "3 passed"])
+    last_lines = iter(["1 failed", "2 passed"])
     monkeypatch.setattr(run, "_run", lambda part, *_, **__: setattr(part, "summary", next(last_lines)))
-    part = run.Part("variants", 1)
-    run._variants(part, run.Time(1, 1, tmp_path))
-    assert part.summary == "1 failed; 2 passed; 3 passed"
+    part = run.Part("other-variants", 1)
+    run._other_variants(part, run.Time(1, 1, tmp_path))
+    assert part.summary == "1 failed; 2 passed"
 
 
 def test_interrupted_part_is_not_judged(tmp_path, monkeypatch, capsys) -> None:
@@ -83,7 +97,7 @@ def test_report_names_a_search_that_got_only_its_minimum(
 def test_no_part_starts_more_workers_than_cores(tmp_path, monkeypatch) -> None:
     commands = []
     monkeypatch.setattr(run, "_pytest", lambda _part, _time, *args: commands.append(args))
-    for work in (run._planted, run._variants, run._documents, run._tests):
+    for work in (run._planted, run._other_variants, run._end_to_end, run._documents, run._tests):
         work(run.Part("part", 1), run.Time(1, 1, tmp_path))
     assert {args[args.index("-n") + 1] for args in commands} == {"auto"}
 

@@ -52,7 +52,9 @@ DRAWS = re.compile(r"\b(hypothesis|seed_of_run|running_arena)\b")
 EPILOG = """\
 parts (--only) that run to their end, however long it takes:
   planted     every planted defect must still be found, in the simulator and on real processes
-  variants    the tests that ./scripts/test leaves out: more languages, devices and requests, and seeds that once showed a defect
+  variants    the tests that ./scripts/test leaves out; --only also takes its two halves:
+    end-to-end      those with browsers and real processes: more languages, devices and faults
+    other-variants  more requests and rules, seeds that once showed a defect, and acting on the verdict
   documents   the commands of every page, and clients generated from the OpenAPI document
   tests       the randomised tests, with fresh seeds and at their full length
   stock       the first tier as an ordinary user, in an export without git, years ahead and in a far time zone
@@ -205,9 +207,12 @@ def _planted(part: Part, given: Time) -> None:
     _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", SABOTAGE, "tests/controls")
 
 
-def _variants(part: Part, given: Time) -> None:
+def _other_variants(part: Part, given: Time) -> None:
     _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", *COMPUTING)
     _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", MAY_FAIL)
+
+
+def _end_to_end(part: Part, given: Time) -> None:
     elsewhere = [*COMPUTING, "tests/controls", "tests/docs", SABOTAGE, MAY_FAIL]
     _pytest(part, given, *BY_FILE, "-m", "nightly", *(f"--ignore={path}" for path in elsewhere))
 
@@ -250,7 +255,8 @@ def _mutants(part: Part, given: Time) -> None:
 # part name -> (share of the remaining time, function). A share of 0 means that the part runs to completion.
 PARTS: dict[str, tuple[float, Callable[[Part, Time], None]]] = {
     "planted": (0, _planted),
-    "variants": (0, _variants),
+    "other-variants": (0, _other_variants),
+    "end-to-end": (0, _end_to_end),
     "documents": (0, _documents),
     "tests": (0, _tests),
     "stock": (0, _stock),
@@ -261,6 +267,8 @@ PARTS: dict[str, tuple[float, Callable[[Part, Time], None]]] = {
     "simulation": (0.5, _simulation),
 }
 ON_DEMAND = ("page", "mutants")
+# --only takes these names too. "storm" was the name of "chaos" up to 0.6.0.
+ALIASES = {"variants": ("other-variants", "end-to-end"), "storm": ("chaos",)}
 PYTHON_ONLY = {"mutants", "api", "simulation"}  # These parts run no system program.
 
 
@@ -300,7 +308,7 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     chosen = [name for name in PARTS if name not in ON_DEMAND]
     if given.only is not None:
         chosen = given.only.split(",")
-    chosen = ["chaos" if name == "storm" else name for name in chosen]  # The part's name up to 0.6.0.
+    chosen = [part for name in chosen for part in ALIASES.get(name, (name,))]
     if unknown := [name for name in chosen if name not in PARTS]:
         parser.error(f"--only knows {', '.join(PARTS)}, and not {', '.join(unknown)}")
     given.parts = [name for name in PARTS if name in chosen]
