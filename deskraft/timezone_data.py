@@ -10,8 +10,16 @@ from importlib.resources import files
 from pathlib import Path
 
 
+@cache
 def timezone_data() -> str:
-    """Return the version of the time zone database in use, such as "2026b", or "" if the database does not state it."""
+    """Return the version of the time zone database in use, such as "2026b", or "" if it states none.
+
+    The version is read once, because a process keeps the rules that it has loaded when the files are updated.
+    """
+    return _installed_version()
+
+
+def _installed_version() -> str:
     for folder in map(Path, zoneinfo.TZPATH):
         if (folder / "tzdata.zi").exists():
             with (folder / "tzdata.zi").open(encoding="utf-8") as file:
@@ -27,10 +35,15 @@ def _bundled_version() -> str:
 
 
 def prefer_newer_timezone_data() -> None:
-    """Search the `tzdata` package first if the system's time zone database is older. An explicit `PYTHONTZPATH` takes precedence."""
-    if "PYTHONTZPATH" not in os.environ and "" < timezone_data() < _bundled_version():
+    """Search the `tzdata` package first if the system's time zone database is older.
+
+    An explicit `PYTHONTZPATH` takes precedence. Call this at the start, which also reads `timezone_data`.
+    """
+    if "PYTHONTZPATH" not in os.environ and "" < _installed_version() < _bundled_version():
         zoneinfo.reset_tzpath([_bundled_folder(), *zoneinfo.TZPATH])
         zoneinfo.ZoneInfo.clear_cache()
+    timezone_data.cache_clear()
+    timezone_data()
 
 
 def overridden_timezone(name: str) -> zoneinfo.ZoneInfo | None:

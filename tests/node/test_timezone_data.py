@@ -39,6 +39,24 @@ def test_newer_time_zone_database_is_used_unless_path_is_set(
         zoneinfo.reset_tzpath(before)
 
 
+@pytest.mark.parametrize("explicit", [False, True])
+def test_version_stays_that_of_the_start_when_the_files_are_updated(
+    explicit: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "tzdata.zi").write_text("# version 2999a\n", encoding="utf-8")
+    monkeypatch.delenv("PYTHONTZPATH", raising=False)
+    if explicit:
+        monkeypatch.setenv("PYTHONTZPATH", str(tmp_path))
+    before = zoneinfo.TZPATH
+    zoneinfo.reset_tzpath([tmp_path])
+    try:
+        prefer_newer_timezone_data()
+        (tmp_path / "tzdata.zi").write_text("# version 2999b\n", encoding="utf-8")
+        assert timezone_data() == "2999a"
+    finally:
+        zoneinfo.reset_tzpath(before)
+
+
 def test_cli_also_prefers_newer_time_zone_database(monkeypatch: pytest.MonkeyPatch) -> None:
     calls = []
     monkeypatch.setattr("deskraft.timezone_data.prefer_newer_timezone_data", lambda: calls.append(1))
