@@ -86,6 +86,53 @@ async def test_shifted_bookings_are_reported_and_can_be_moved_back(
     assert await advice(node) == []
 
 
+async def follow(node: Node, text: str) -> None:
+    """Send the request of each command in the doctor's advice, in order."""
+    admin = await node.admin()
+    for command in re.findall(r"deskraft ([^#\n]+)  #", text):
+        match command.split():
+            case ["series", "move", series_id, "--time", clock, "--from", booking_id]:
+                path, body = f"series/{series_id}", {"time": clock, "from_booking_id": booking_id}
+            case ["move", booking_id, "--date", day, "--time", clock]:
+                path, body = f"bookings/{booking_id}", {"date": day, "time": clock}
+            case _:
+                pytest.fail(command)
+        await expect_ok(await node.post(f"/api/v1/{path}/move", body, admin))
+
+
+@pytest.mark.parametrize("other", ["Asia/Dubai", "Africa/Maputo"])
+@pytest.mark.parametrize("exception", [None, 1, 2])
+async def test_repaired_series_keeps_its_exceptions_and_extends_at_the_booked_time(
+    node: Node, update: Callable[[str], None], other: str, exception: int | None
+) -> None:
+    await note_zones(node.replica, set())
+    alice = await node.user()
+    weekly = {"space_id": "hq", "seat_id": "A1", "rrule": "FREQ=WEEKLY;COUNT=3"}
+    series, neighbour = [
+        await expect_ok(await node.post("/api/v1/series", weekly | {"starts_at": start}, alice), 201)
+        for start in ("2026-12-01T10:00:00+03:00", "2026-12-01T11:00:00+03:00")
+    ]
+    expected = {f"2026-12-{day:02}T{hour}:00" for day in (1, 8, 15, 22) for hour in (10, 11)}
+    if exception is not None:
+        booking = series["items"][exception]["booking"]
+        day = booking["starts_at"][:10]
+        body = {"date": day, "time": "15:00"}
+        await expect_ok(await node.post(f"/api/v1/bookings/{booking['id']}/move", body, alice))
+        expected ^= {f"{day}T10:00", f"{day}T15:00"}
+    node.replica.advance(1)
+    update(other)
+    await note_zones(node.replica, set())
+
+    (text,) = await advice(node)
+    assert "run the doctor again" not in text
+    await follow(node, text)
+    assert await advice(node) == []
+    for series_id in (series["id"], neighbour["id"]):
+        await expect_ok(await node.post(f"/api/v1/series/{series_id}/extend", {"until": "2026-12-22"}, alice))
+    bookings = await expect_ok(await node.get("/api/v1/bookings?when=upcoming", alice))
+    assert {booking["starts_at"][:16] for booking in bookings["items"]} == expected
+
+
 @pytest.fixture
 def upgrade(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[], None]]:
     """Install an old system time zone database with Moscow at UTC+2.
