@@ -2,7 +2,11 @@
 #   export DESKRAFT_ADMIN_PASSWORD='a long pass phrase'   # for the first start only
 #   docker compose run --build --rm init                  # once: builds the image, makes the secret, shows the recovery key
 #   docker compose up --detach --wait                     # then open http://127.0.0.1:8001
+# To upgrade, in a checkout of the new release: docker compose build && docker compose up --detach --wait
+# deploy/README.md says where to run the cluster's commands.
 name: deskraft
+
+x-build: &build {context: ../.., dockerfile: deploy/docker/Dockerfile}
 
 x-container: &container
   image: deskraft
@@ -24,12 +28,13 @@ services:
   init:
     <<: *container
     profiles: [init]
-    build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
+    build: *build
     command: [init, --config, /etc/deskraft/cluster.yml]
     logging: {driver: none}  # it prints the recovery key
     volumes: ["secret:/etc/deskraft/private"]
   n1:
     <<: *node
+    build: *build  # All nodes use this image. Without a profile, `docker compose build` skips `init`.
     hostname: n1
     command: [node, --config, /etc/deskraft/cluster.yml, --id, n1]
     ports: ["127.0.0.1:8001:8001"]

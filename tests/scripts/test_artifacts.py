@@ -58,6 +58,12 @@ def test_compose_file_is_valid_and_lists_all_nodes() -> None:
     assert sorted(services.split()) == list(load_config(DEPLOY / "docker/cluster.yml").nodes)
 
 
+def test_compose_builds_the_image_of_the_nodes_without_a_profile() -> None:
+    services = yaml.safe_load((DEPLOY / "docker/compose.yml").read_text())["services"].values()
+    nodes = [service for service in services if "profiles" not in service]
+    assert {node["image"] for node in nodes} == {node["image"] for node in nodes if "build" in node}
+
+
 def test_release_refuses_non_empty_artifacts_folder(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
