@@ -38,7 +38,7 @@ def refuse_start(disk: Disk, folder: Path, node_id: str) -> None:
         raise DivergedDataError(
             f"this node stopped because its state differed from a majority's ({details}), so it does not "
             f"start on this data again. Move {folder} away (in a container, remove the node's volume), run "
-            f"deskraft cluster replace {node_id} on another node, and start this one again. Only if you know "
-            f"that the majority was wrong, keep the data and delete {folder / NAME} "
-            "(docs/operating/runbook.md#nodes-disagree)"
+            f"deskraft cluster replace {node_id} on another node, and start this one again. Do not delete "
+            f"{folder / NAME}: the leader's state would overwrite this data. If the majority may be wrong, "
+            "keep the data and follow docs/operating/runbook.md#nodes-disagree"
         )

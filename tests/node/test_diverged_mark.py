@@ -49,7 +49,7 @@ async def test_diverged_node_starts_only_after_its_mark_is_deleted(running: Trio
     assert re.fullmatch(rf"release {re.escape(PROGRAM.name)}, {entry}, [\d-]{{10}} [\d:]{{8}} UTC", details)
     with pytest.raises(DivergedDataError) as refusal:
         await running.start("n2")
-    for part in (details, "deskraft cluster replace n2", "remove the node's volume", f"delete {mark}"):
+    for part in (details, "deskraft cluster replace n2", "remove the node's volume", f"Do not delete {mark}"):
         assert part in str(refusal.value)
     assert check_start(running.config, "n2", mark.parent) == str(refusal.value)
     mark.unlink()
