@@ -52,7 +52,7 @@ def back_up(day: int, name: str = "", cluster_id: str = "a1", cluster: str = "my
 
 def restore_as_the_runbook_says(block: int = RESTORE_BLOCK) -> Result:
     command = blocks_of("restore")[block].removeprefix("deskraft ")
-    return deskraft(command.replace("/var/backups/deskraft", "shared"))
+    return deskraft(command.replace("/var/backups/deskraft/scheduled", "shared"))
 
 
 @pytest.mark.parametrize(("hand_made_day", "newest_day"), [(1, 9), (12, 12)])

@@ -16,6 +16,7 @@ THREE = (1, 2, 3)
 LATER = (4, 5, 6)  # The members' hosts once the first three have been given up.
 RESTORED = (4, 5, 7)  # The members' hosts after the restore, in which host 6 is dead.
 BACKUPS = "/var/backups/deskraft"
+SCHEDULED_BACKUPS = f"{BACKUPS}/scheduled"  # The folder that the pages name.
 OWN_BACKUPS = f"{BACKUPS}/own"  # The folder of the operator's own schedule, which no page may replace.
 FAKETIME = "/usr/lib/*/faketime/libfaketimeMT.so.1"
 DAY_SECONDS = 86_400
@@ -103,7 +104,7 @@ def _watch(stage: Stage) -> None:
 
 def _backup(stage: Stage) -> None:
     stage.play()
-    wait(lambda: any(stage.hosts.shell(i, f"ls {BACKUPS}") for i in THREE), "no scheduled backup")
+    wait(lambda: any(stage.hosts.shell(i, f"ls {SCHEDULED_BACKUPS}") for i in THREE), "no scheduled backup")
     stage.type(f"each on 'install -d -o deskraft -g deskraft -m 0750 {OWN_BACKUPS}'")
     stage.type(f"deskraft cluster backups --every 5h --keep 100 --to {OWN_BACKUPS}")
     wait(lambda: any(stage.hosts.shell(i, f"ls {OWN_BACKUPS}") for i in THREE), "no backup in the new folder")
@@ -129,9 +130,8 @@ def _backup_old(stage: Stage) -> None:
     expect(_schedule(stage) == schedule, "the page has changed the schedule")
     stage.healthy()
     # The fresh hosts of later pages have only the package's folder.
-    stage.type(
-        f"deskraft cluster backups --every 5h --keep 100 --to {BACKUPS}; each on 'rm -r {OWN_BACKUPS}'"
-    )
+    stage.type(f"deskraft cluster backups --every 5h --keep 100 --to {BACKUPS}")
+    stage.type(f"each on 'rm -r {OWN_BACKUPS} {SCHEDULED_BACKUPS}'")
 
 
 def _disk_full(stage: Stage) -> None:
@@ -266,7 +266,8 @@ def _fetch_new_scheduled_backup(stage: Stage) -> None:
 
     stage.type(f"each on 'rm -f {BACKUPS}/*'")
     wait(hosts_with_backup, "no scheduled backup")
-    stage.type(f"scp 'root@10.0.0.{hosts_with_backup()[0]}:{BACKUPS}/*.backup' {BACKUPS}")
+    stage.type(f"mkdir -p {SCHEDULED_BACKUPS}")
+    stage.type(f"scp 'root@10.0.0.{hosts_with_backup()[0]}:{BACKUPS}/*.backup' {SCHEDULED_BACKUPS}")
 
 
 def _restore(stage: Stage) -> None:
@@ -307,7 +308,7 @@ def _restore_past_dead_host(stage: Stage) -> None:
 
 def _undo_restore(stage: Stage) -> None:
     """The host of n4 also has the folders that the recovery and the earlier restore have set aside."""
-    stage.type(f"rm *.backup {BACKUPS}/*; deskraft cluster backup latest.backup")
+    stage.type(f"rm *.backup {SCHEDULED_BACKUPS}/*; deskraft cluster backup latest.backup")
     stage.book()
     before_restore = stage.booked.copy()
     stage.booked.pop()
