@@ -16,8 +16,14 @@ export const requestWithProof = (path, body) =>
 /** Fetch the ways to log in and to register. */
 export const authOptions = () => api.get("/api/v1/auth/options", {}, { signed: false });
 
+/** The localStorage key for the ID of a user whose joining is unfinished (screens/join/finish.js). */
+export const JOINING = "joining";
+
 /** Log in with a password. Throws Problem. */
-export const logIn = (login, password) => signIn(BROWSER, { login, password });
+export function logIn(login, password) {
+  localStorage.removeItem(JOINING); // By a later login, the user may have chosen their settings in another browser.
+  return signIn(BROWSER, { login, password });
+}
 
 /** Create an account. `invitation` is the invitation code, if one is required. Throws Problem. */
 export const createAccount = (login, password, name = "", invitation = undefined) =>

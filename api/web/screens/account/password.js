@@ -2,14 +2,14 @@
 // annotated for password managers. The server checks password strength, and the page shows a localized reason for a
 // rejection.
 
-import { acts, card, errorLine, reportIn } from "../../lib/components.js";
+import { acts, card, errorLine, errorMessage, reportIn } from "../../lib/components.js";
 import { submitting } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { MAX_PASSWORD, MIN_PASSWORD } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
-import { button, problemText, toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
 import { exactInput, field } from "../admin/forms.js";
 
@@ -92,7 +92,7 @@ export function passwordCard(onChanged) {
         throw problem;
       });
     old.input.value = fresh.input.value = "";
-    toast(translate("account.changed"));
+    toast(translate("account.changed"), { isLasting: true });
     onChanged();
   };
   const made = formCard(
@@ -106,9 +106,9 @@ export function passwordCard(onChanged) {
   return made;
 }
 
-/** Return a localized explanation of why a password was rejected. */
+/** Return the text of a form's error, with a localized reason if a password was rejected. */
 function reasonOf(problem) {
   const detail = problem.body?.errors?.[0]?.detail || "";
   const word = Object.keys(WEAK).find((each) => detail.includes(each));
-  return problem.code === "weak-password" && word ? translate(WEAK[word]) : problemText(problem);
+  return problem.code === "weak-password" && word ? translate(WEAK[word]) : errorMessage(problem);
 }

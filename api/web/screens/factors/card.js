@@ -12,6 +12,7 @@ import { passwordField } from "../account/password.js";
 import { lastUsed } from "../account/tokens.js";
 import { field, form, textInput } from "../admin/forms.js";
 import { qrCode } from "../door/parts.js";
+import { resumeJoining } from "../join/finish.js";
 import { createPasskey, worksHere } from "./passkeys.js";
 import { codeInput } from "./prove.js";
 
@@ -105,6 +106,7 @@ async function enrol(kind, own, onAdded) {
   });
   const added = first?.qr ? await scan(title, first, add) : first;
   if (!added) return false;
+  if (own.required && !own.items.length) resumeJoining();
   if (added.recovery_codes.length) await showCodes(added);
   toast(translate("factors.added"));
   onAdded();

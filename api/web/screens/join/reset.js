@@ -46,7 +46,7 @@ function chooseCard(code) {
   return formCard(
     "reset",
     translate("account.newPassword"),
-    password.node,
+    [el("p", { class: "quiet", text: translate("reset.ends") }), password.node],
     translate("account.change"),
     async () => {
       await api.post(`${PATH}/confirm`, { code, new_password: password.value() }, { signed: false });

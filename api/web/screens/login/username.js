@@ -10,20 +10,20 @@ import { button } from "../../lib/ui.js";
 /** Ask whether to log in with an address. Resolve with false for a new account, and throw Dismissed without an answer. */
 async function askAboutAddress(login) {
   let logsIn;
-  const answer = (text, value, kind) => {
+  const answer = (text, value) => {
     const choose = () => {
       logsIn = value;
       box.close();
     };
-    return button(text, choose, kind, { "data-writes": true });
+    return button(text, choose, "", { "data-writes": true });
   };
   // The text takes the focus and the buttons are held, so that a repeated Enter or tap does not answer.
   const content = el(
     "div",
     { class: "stack login-address" },
     el("p", { tabindex: -1, autofocus: true, text: translate("login.address.text", { login }) }),
-    answer(translate("app.logIn"), true, "main"),
-    answer(translate("login.address.create"), false, ""),
+    answer(translate("app.logIn"), true),
+    answer(translate("login.address.create"), false),
   );
   const box = dialog({ title: translate("login.address.title"), content, over: true });
   holdControls(box);
