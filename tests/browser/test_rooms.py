@@ -5,6 +5,7 @@ from datetime import date, timedelta
 import pytest
 
 from tests.api.conftest import PASSWORD
+from tests.api.support.delivery import open_mail_sink
 from tests.api.support.paths import BOOKINGS, HQ
 from tests.api.support.responses import expect_ok
 from tests.api.support.rooms import RoomOffice
@@ -18,7 +19,7 @@ from tests.browser.pages import (
 )
 from tests.browser.support.dialogs import submit_dialog
 from tests.browser.support.navigation import assert_usable
-from tests.browser.support.rooms import invite, set_repeat
+from tests.browser.support.rooms import invite, room_cell, set_repeat
 
 
 async def draw_plan(node, office):
@@ -265,3 +266,21 @@ async def test_list_of_rooms_names_a_zone_only_if_the_rooms_differ_in_it(node, o
     await expect_ok(await node.patch(f"{HQ}/seats/A1", {"zone": "Attic"}, office.admin))
     await page.reload()
     await expect(row).to_contain_text("Up to 3 · Attic")
+
+
+@pytest.mark.parametrize("has_mail", [False, True])
+async def test_organiser_is_told_whether_guests_are_emailed(node, open_page, has_mail):
+    await RoomOffice().open(node)
+    if has_mail:
+        await open_mail_sink(node)
+    page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
+    await room_cell(page, "B1", "14:00").click()
+    await invite(page, "Vera <vera@example.org>", "guest")
+    async with page.expect_response("**/me/notifications"):
+        await submit_dialog(page)
+    await expect(page.locator("td[data-state=mine]")).to_be_visible()
+    await expect(page.locator(".toast.bad", has_text="can’t send email")).to_have_count(0 if has_mail else 1)
+    await page.evaluate("location.hash = '#/mine'")
+    await row_action(page.locator("[data-booking]"), "cancel")
+    question = "Everyone invited will be told" if has_mail else "and guests not at all"
+    await expect(page.locator("dialog")).to_contain_text(question)

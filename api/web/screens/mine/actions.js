@@ -1,7 +1,7 @@
 // Actions on a booking: check in, change desks, decline, cancel it or the rest of its series, and undo that.
 
 import { clusterNow } from "../../lib/clock.js";
-import { ask, confirmDialog } from "../../lib/dialog.js";
+import { ask, confirmDialog, stillWanted } from "../../lib/dialog.js";
 import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath, seriesPath, waitlistPath } from "../../lib/requests.js";
@@ -12,6 +12,7 @@ import { sendBooking } from "../outcome/index.js";
 import { confirmExpired, confirmRefund } from "../passes/refund.js";
 import { roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopesOf } from "../rooms/scope.js";
+import { cancellationText } from "../rooms/unmailed.js";
 import { checkedInHere, seriesKey } from "./data.js";
 import { briefName, placeName, slotsOf } from "./labels.js";
 
@@ -66,10 +67,14 @@ export function seriesOf(view, booking) {
   return earlier || later ? { id, earlier, later } : null;
 }
 
+/** Resolve with the text of a question about cancelling: the booking and, for a meeting, who is told. */
+const textOf = async (booking) =>
+  roomOf(booking) ? stillWanted(cancellationText(placeName(booking))) : placeName(booking);
+
 /** Ask before cancelling a meeting, because its attendees are told at once. Resolve with true if the booking may be cancelled. */
 export const confirmMeeting = async (booking) =>
   !roomOf(booking) ||
-  confirmDialog(translate("rooms.cancelSure", { what: placeName(booking) }), {
+  confirmDialog(await textOf(booking), {
     danger: true,
     title: translate("mine.cancelMeeting"),
     confirm: translate("mine.cancelMeeting"),
@@ -102,7 +107,7 @@ export async function cancelBooking(view, booking) {
     const scopes = roomOf(booking) ? scopesOf(series) : [["one", translate("mine.onlyThis")], rest];
     scope = await promptForScope(
       translate(series.earlier ? "rooms.cancelWhich" : "mine.whichTitle"),
-      booking,
+      await textOf(booking),
       scopes,
     );
   } else if (!(await confirmCancel(booking))) return;
@@ -115,8 +120,8 @@ export async function cancelBooking(view, booking) {
  * Ask the user which dates of a series an action applies to. `scopes` lists the options as [scope, text]. Resolve with
  * the chosen scope, or with undefined if dismissed.
  */
-const promptForScope = (title, booking, scopes) =>
-  ask(title, el("p", {}, withTimes(placeName(booking))), [
+const promptForScope = (title, text, scopes) =>
+  ask(title, el("p", {}, withTimes(text)), [
     [undefined, translate("mine.keep")],
     ...scopes.toReversed().map((scope) => [...scope, "danger"]),
   ]);
@@ -178,7 +183,7 @@ export async function decline(view, booking) {
     count > 1
       ? await promptForScope(
           translate("rooms.declineWhich"),
-          booking,
+          placeName(booking),
           scopesOf({ earlier: 0, later: count - 1 }),
         )
       : await confirmDialog(translate("rooms.declineSure", { what: placeName(booking) }), {

@@ -16,8 +16,9 @@ import { placeName } from "../mine/labels.js";
 import { sendSeries } from "../mine/series.js";
 import { sendBooking } from "../outcome/index.js";
 import { costLine } from "../passes/cost.js";
-import { attendeeField, titleField, warnOfWithheld } from "./attendees.js";
+import { attendeeField, titleField } from "./attendees.js";
 import { rulesOn } from "./series_text.js";
+import { warnOfUnmailed } from "./unmailed.js";
 
 const TIMES = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 16, 20, 26, 52];
 const USUAL_TIMES = "12";
@@ -85,10 +86,9 @@ export async function bookRoom(day, row, first, last) {
   });
   update();
   const result = await closed;
-  if (result?.items)
-    warnOfWithheld({ attendees: result.items.flatMap(({ booking }) => booking?.attendees ?? []) });
+  if (result?.items) warnOfUnmailed(result.items.flatMap(({ booking }) => booking?.attendees ?? []));
   else if (result) {
     toast(translate(result.status === "requested" ? "book.asked" : "book.done", { what: placeName(result) }));
-    warnOfWithheld(result);
+    warnOfUnmailed(result.attendees);
   }
 }
