@@ -29,9 +29,12 @@ from deskraft.client.models import (
 from deskraft.operating_system import shell_word
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from rich.console import RenderableType
 
     from deskraft.client._async_client import Client
+    from deskraft.wire.bookings import PersonView
 
 
 def wish_of(
@@ -283,9 +286,23 @@ async def user_id_of(client: Client, login: str) -> str:
     except Refused as refused:
         if refused.code != "forbidden":
             raise
-        if person := await named(client, (await client.people.deputies()).represents, login):
+        if person := await named(client, await _represented(client, refused), login):
             return person.id
         raise
+
+
+async def _represented(client: Client, not_staff: Refused) -> Sequence[PersonView]:
+    """Return the users whose deputy the caller is. An access token cannot list them, so it needs a role."""
+    try:
+        return (await client.people.deputies()).represents
+    except Refused as refused:
+        if refused.code != "not-in-scope":
+            raise
+        detail = (
+            "This access token does not have the role of staff or of an administrator, so it cannot act "
+            "for another person. A deputy must log in instead."
+        )
+        raise Refused(msgspec.structs.replace(not_staff.problem, detail=detail)) from None
 
 
 async def _spaces_if_any(client: Client) -> dict[str, Space]:
