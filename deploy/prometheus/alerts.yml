@@ -92,14 +92,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No backup of {{ $labels.job }} has been made for twice the interval"
-          runbook: "backup.md#scheduled-backups"
+          runbook: "runbook/backup-old.md"
       - alert: DeskraftBackupFails
         expr: deskraft_backup_failing == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Backups fail on {{ $labels.instance }}; deskraft cluster doctor says why"
-          runbook: "backup.md#scheduled-backups"
+          runbook: "runbook/backup-old.md"
       - alert: DeskraftCertificateEnds
         expr: deskraft_certificate_ends_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
