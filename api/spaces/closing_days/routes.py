@@ -17,6 +17,7 @@ from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.endpoint import Parameter, choice
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.pass_warnings import Warnings
 from deskraft.api.spaces.closing_days.public_holidays import (
     HolidayYear,
     countries,
@@ -29,6 +30,7 @@ from deskraft.api.spaces.imports.reader.sandbox import MAX_WORKBOOK_SECONDS
 from deskraft.api.spaces.imports.routes import TableRefusedError, read_table
 from deskraft.api.spaces.imports.schemas import MAX_IMPORT_BYTES, ClosuresBody
 from deskraft.api.spaces.spaces.admin import CHANGE_PROBLEMS, DRY_RUN, shape
+from deskraft.api.spaces.spaces.day_warnings import open_holiday_warnings, reopening_warnings
 from deskraft.statemachine.limits import MAX_SPECIAL_DAYS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.imports.rules import summary
@@ -95,8 +97,20 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
         raise ApiError("invalid-body", errors=[("/country", _UNKNOWN)])
     now_cell = context.services.replica.now_ms() // CELL_MS
     can_store_year = context.services.replica.state.version >= SINCE["SpaceRules.holiday_year"]
-    change = _with_holidays(days, now_cell, year=body.year if can_store_year else 0)
-    return await shape(context, body, change, warning=days.warning)
+    add_holidays = _with_holidays(days, now_cell, year=body.year if can_store_year else 0)
+    warnings: Warnings = []
+
+    def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:
+        nonlocal warnings
+        overrides, after = add_holidays(space, rules)
+        today = local_date(space, now_cell)
+        coming = sorted({on.toordinal() for on, _ in days.days if on >= today})
+        worked = sorted(on.toordinal() for on, _ in days.working_days)
+        warnings = open_holiday_warnings(space, after, coming)
+        warnings += reopening_warnings(space, rules, after, worked)
+        return overrides, after
+
+    return await shape(context, body, change, warning=days.warning, day_warnings=lambda: warnings)
 
 
 def _with_holidays(days: HolidayYear, now_cell: int, *, year: int) -> Change:

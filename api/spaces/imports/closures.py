@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date
+from itertools import groupby
 
 from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.directory import Directory
@@ -11,6 +12,7 @@ from deskraft.api.spaces.imports.plans import Ledger, reason_to_skip
 from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.times import parse, split_range
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.spaces.spaces.day_warnings import REOPENED, dates_text, reopened_days
 from deskraft.api.spaces.spaces.patch import rules_with_days
 from deskraft.api.spaces.spaces.schemas import DaysBody
 from deskraft.statemachine.limits import MAX_REASON_CHARS
@@ -31,6 +33,8 @@ def plan_closures(
     ledger, directory = Ledger(), Directory()
     elsewhere: list[Row] = []
     earlier: list[tuple[int, int, int]] = []  # The (line, first day, last day) of each row processed so far.
+    before = rules
+    opening_rows: dict[int, Row] = {}  # The last row that gives hours to each day.
 
     def take(row: Row) -> None:
         nonlocal rules
@@ -61,9 +65,17 @@ def plan_closures(
         ):
             ledger.warn(row, "first", "days-replaced", f"this row replaces days of line {line}", str(line))
         earlier.append((row.line, first, last))
+        if days.opens:
+            opening_rows.update(dict.fromkeys(range(first, last + 1), row))
         rules = after
 
     ledger.read(rows, take)
+    reopened = reopened_days(space, before, rules, sorted(opening_rows))
+    for _, run in groupby(reopened, key=lambda day: opening_rows[day].line):
+        row_days = list(run)
+        dates = dates_text(row_days)
+        detail = f"this row opens days that were closed: {dates}"
+        ledger.warn(opening_rows[row_days[0]], "first", REOPENED, detail, dates)
     for row in elsewhere:
         ledger.skip(row, "other-space")
     if elsewhere and not ledger.sent:
