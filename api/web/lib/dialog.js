@@ -123,10 +123,11 @@ export function dialog({
   );
   if (guarded) guardFields(content);
   if (guarded && !sticky) box.dataset.openedAt = location.hash; // `navigate` closes the dialog on a route change
-  // Closing moves success toasts and brand-new toasts to the page; older error toasts are removed with the dialog.
+  // Closing moves successes, their warnings and brand-new toasts to the page; older errors are removed with the dialog.
   // The "close" event is too late for this: it can wait for the next frame, when no toast is brand-new any more.
   new MutationObserver(() => {
-    if (!box.open) byId("toasts").append(...findAll(tray, ".toast.ok, .toast:not([data-shown-at])"));
+    if (!box.open)
+      byId("toasts").append(...findAll(tray, ".toast:is(.ok, .warn), .toast:not([data-shown-at])"));
   }).observe(box, { attributeFilter: ["open"] });
   box.addEventListener("close", (event) => {
     if (steppingAside.delete(box)) event.stopImmediatePropagation();

@@ -17,8 +17,9 @@ export const spinner = () => el("span", { class: "spinner", "aria-hidden": "true
 /**
  * Show a toast, which disappears after a few seconds or on navigation. Returns a function that removes it.
  *
- * `kind` is "ok", "bad" or "wait". `undo` is the handler of an Undo button; with it, `text` must name the booking's
- * owner. `actions` are further buttons. A toast that `isLasting` stays until it is closed or removed.
+ * `kind` is "ok", "bad", "wait", or "warn" for a side effect of a success, which the next toast does not replace. `undo`
+ * is the handler of an Undo button; with it, `text` must name the booking's owner. `actions` are further buttons. A
+ * toast that `isLasting` stays until it is closed or removed.
  * @param {string} text
  * @param {{
  *   kind?: string,
@@ -29,10 +30,11 @@ export const spinner = () => el("span", { class: "spinner", "aria-hidden": "true
  */
 export function toast(text, { kind = "ok", isLasting = false, undo = null, actions = [] } = {}) {
   const all = [...(undo ? [{ text: translate("ui.undo"), act: undo }] : []), ...actions];
+  const isWarning = kind === "bad" || kind === "warn";
   const box = el(
     "div",
     { class: `toast ${kind}`, role: kind === "bad" ? "alert" : null, "data-lasting": isLasting },
-    kind === "wait" ? spinner() : icon(kind === "bad" ? "warning" : "check"),
+    kind === "wait" ? spinner() : icon(isWarning ? "warning" : "check"),
     el("p", { data: { subject: text } }, withTimes(text)),
   );
   let timer = 0;
@@ -43,7 +45,7 @@ export function toast(text, { kind = "ok", isLasting = false, undo = null, actio
   const later = () => {
     clearTimeout(timer);
     if (isLasting || "working" in box.dataset) return;
-    timer = setTimeout(away, all.length || kind === "bad" ? ACTING_MS : TOAST_MS);
+    timer = setTimeout(away, all.length || isWarning ? ACTING_MS : TOAST_MS);
   };
   // A pressed toast shows that it is working until the action ends, or reports its result in another toast.
   const closing = (act) => async () => {
@@ -64,8 +66,8 @@ export function toast(text, { kind = "ok", isLasting = false, undo = null, actio
   for (const event of ["mouseenter", "focusin"]) box.addEventListener(event, () => clearTimeout(timer));
   for (const event of ["mouseleave", "focusout"]) box.addEventListener(event, later);
   const toasts = trayFor(kind, all.length > 0);
-  if (kind === "bad")
-    // Remove an earlier toast with the same error text.
+  if (isWarning)
+    // Remove an earlier toast with the same text.
     for (const each of [...toasts.children]) if (each.querySelector("p").textContent === text) each.remove();
   // Remove earlier success toasts that have no actions, because two toasts cover half of a phone's screen.
   for (const each of [...toasts.querySelectorAll(".toast.ok")])
