@@ -333,6 +333,7 @@ async def test_public_holidays_and_csv_days_are_added_as_closures(
     await page.get_by_role("button", name="Public holidays…").click()
     await dialog(page).locator("[name=country]").select_option("DE")
     await dialog(page).locator("[name=region]").select_option("BY")
+    await dialog(page).locator("[name=year]").select_option(str(BEGUN.year + 1))
     await press_in_dialog(page, "Show")
     await expect(dialog(page)).to_contain_text("Epiphany")
     await press_in_dialog(page, "Apply")
