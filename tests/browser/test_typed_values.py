@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from playwright.async_api import Locator, Page
 
 from tests.api.conftest import Node
@@ -93,6 +94,61 @@ async def test_typed_date_counts_within_the_horizon_and_is_refused_beyond_it(
     await expect_picked(main, "2026-12-15")
 
 
+async def press_once(button: Locator) -> None:
+    """Click with the mouse, without the wait for an enabled button that `Locator.click` adds."""
+    box = await button.bounding_box()
+    assert box is not None
+    await button.page.mouse.click(box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
+
+
+@pytest.mark.parametrize("date", ["27-02-15", "2027-06-15", "2027-02-31", "-12-15"])
+async def test_book_after_a_refused_date_books_nothing(node: Node, open_page: OpenPage, date: str) -> None:
+    await node.user()
+    await expect_ok(await node.patch(HQ, {"policy": {"horizon_days": 150}}, await node.admin()))
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}")
+    field, book = page.locator(".date-other input"), bar(page).locator("button.main")
+    await expect(book).to_be_enabled()
+    sent: list[str] = []
+    page.on("request", lambda request: sent.append(f"{request.method} {request.url}"))
+    await type_date(field, date)
+    if date.startswith("-"):
+        await page.keyboard.press("Backspace")  # The year is missing.
+    await expect(bar(page)).to_contain_text("23 Nov")
+    await expect(book).to_be_enabled()
+    await press_once(book)
+    await expect(page.locator(".toast.bad")).to_contain_text("Enter a date from 22 Nov 2026")
+    await expect_picked(page.locator("main"), MONDAY)
+    await expect(book).to_be_enabled()
+    assert [line for line in sent if line.startswith("POST") and line.endswith("/bookings")] == []
+
+
+async def test_impossible_date_is_refused_by_filter_and_export(node: Node, open_page: OpenPage) -> None:
+    page = await promoted_screen(node, open_page, "history")
+    await page.locator(".history-filters summary").click()
+    await type_date(page.locator("[name=from]"), "2026-04-31")
+    await page.keyboard.press("Enter")
+    await expect(page.locator(".toast.bad")).to_contain_text("Enter a date from")
+    await open_view(page, "admin/tables")
+    first = page.locator("main [type=date]").first
+    await type_date(first, "2026-04-31")
+    await page.locator("main .table-report button.main").click()
+    await expect(first).to_be_focused()
+
+
+async def test_refused_end_of_a_repeat_outlasts_a_redraw(node: Node, open_page: OpenPage) -> None:
+    await node.user()
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await open_day(page, "hq", MONDAY)
+    await tile(page, "A1").click()
+    await page.get_by_text("More options").click()
+    await page.get_by_role("button", name="Repeat").click()
+    until = bar(page).get_by_label("Every week until")
+    await type_date(until, "2027-02-31")
+    await tile(page, "A2").click()
+    await expect(bar(page)).to_contain_text("A2")
+    await expect(until).to_have_value("")
+
+
 async def test_end_of_a_repeat_can_be_typed(node: Node, open_page: OpenPage) -> None:
     await node.user()
     page = await own_screen(node, open_page, "mine", device="phone")
@@ -146,10 +202,10 @@ async def test_comma_is_decimal_in_an_amount_and_thousands_are_refused(
     await dialog(page).locator("[name=who]").fill("bob")
     await dialog(page).locator("[name=unit]").select_option("desk_hour")
     amount = dialog(page).locator("[name=amount]")
-    for text in ("1,000", "1,000.5", "1,5,5", "1 5", "5ч", "."):
+    for text in ("1,000", "1.000", "12.500", "1,000.5", "1,5,5", "1 5", "5ч", "."):
         assert (await type_number(amount, text)).replace("\xa0", " ") == UNREADABLE, text
     assert "100000" in await type_number(amount, "100001")
-    for text in ("1.5", "1,25", ",5", "1 000", "0,5"):
+    for text in ("1.5", "0.125", "1.25", "1,25", ",5", "1 000", "0,5"):
         assert await type_number(amount, text) == "", text
     await amount.press("ArrowUp")
     await expect(amount).to_have_value("1.5")

@@ -6,6 +6,7 @@ import { translate } from "./i18n.js";
 
 // Spaces may separate thousands. A comma before three digits is refused, because "1,000" is 1 or 1000 by language.
 const NUMBER = /^[-+]?(?:\d*|\d{1,3}(?: \d{3})+)(?:\.\d*|,\d{0,2})?$/;
+const DOTTED_THOUSANDS = /^[-+]?[1-9]\d{0,2}\.\d{3}$/; // "1.000" is refused for the same reason.
 const ARROWS = { ArrowUp: 1, ArrowDown: -1 };
 
 /**
@@ -14,7 +15,8 @@ const ARROWS = { ArrowUp: 1, ArrowDown: -1 };
  */
 export function parseNumber(typed) {
   const text = typed.normalize("NFKC").trim();
-  return NUMBER.test(text) ? Number.parseFloat(text.replaceAll(" ", "").replace(",", ".")) : Number.NaN;
+  if (!NUMBER.test(text) || DOTTED_THOUSANDS.test(text)) return Number.NaN;
+  return Number.parseFloat(text.replaceAll(" ", "").replace(",", "."));
 }
 
 /**

@@ -22,7 +22,8 @@ export function whenDateEntered(input, act, isUsable) {
     if (!isPending) act();
   });
   whenTypingEnds(input, () => {
-    if (isPending) act();
+    // An empty input fires no "change" for an impossible or unfinished date.
+    if (isPending || input.validity.badInput) act();
     isPending = false;
   });
 }

@@ -31,6 +31,7 @@ function exporting(spaces) {
   };
   whenChanged([what], show);
   const save = (format) => {
+    if (what.value === "bookings" && !(from.reportValidity() && to.reportValidity())) return undefined;
     const given = {
       what: what.value,
       ...(what.value === "people" ? {} : { space_id: space.value }),
