@@ -14,7 +14,7 @@ import shutil
 import signal
 import time
 import urllib.request
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from pathlib import Path
 
@@ -30,6 +30,7 @@ from tests.docs.support.repository import DOCS, PAGES, ROOT, TOP_LEVEL
 MAIL_SECONDS = 30.0
 STOP_SECONDS = 20.0
 REMOVE_LEARNER = "deskraft cluster remove n6"
+MACHINE_PATH = re.compile(r"(?<![\w.~/])/(?:etc|home|media|mnt|opt|root|run|srv|tmp|usr|var)/")
 BLOCKS = {str(page.relative_to(ROOT)): list(blocks(page)) for page in PAGES}
 FIRST = ("README.md", "docs/integrating/client.md", "docs/user/command-line.md", "docs/design.ru.md")
 # The order matters: install.md reloads every node, and backup.md leaves one node stopped.
@@ -38,6 +39,24 @@ OPERATING = ("docs/operating/install.md", "docs/operating/cluster.md", "docs/ope
 RUNBOOK = "docs/operating/runbook/"
 OTHERS = tuple(name for name in BLOCKS if name not in FIRST and not name.startswith(RUNBOOK))
 ALL = tuple(dict.fromkeys((*FIRST, *OPERATING, *OTHERS)))
+
+
+def own_paths(folder: Path) -> dict[str, Callable[[], str]]:
+    """Return the test's replacements for the paths of a real installation. Backups go into `folder`."""
+    return {
+        "/etc/deskraft/secret": lambda: "data/secret",
+        "/var/lib/deskraft/": lambda: "data/",
+        "/var/backups/deskraft": lambda: f"{folder}/backups",
+    }
+
+
+def test_blocks_that_run_name_no_path_of_the_machine() -> None:
+    """Such a path needs a replacement in `own_paths`, or its block needs a `not run` comment."""
+    reader = Reader(Path("own"), {}, own_paths(Path("own")))
+    for name in ALL:
+        for block in BLOCKS[name]:
+            if block.language in ("sh", "python") and not block.not_run:
+                assert not MACHINE_PATH.search(reader.own_words(block.text)), str(block)
 
 
 def test_port_number_inside_id_is_not_replaced(tmp_path: Path) -> None:
@@ -105,9 +124,10 @@ async def test_documented_code_blocks_run_successfully(tmp_path: Path, pages: Se
     """Run all pages against one cluster, started as the README describes. The most-read pages run on every commit, all pages nightly."""
     folder = tmp_path / "deskraft"
     folder.mkdir()
+    (tmp_path / "backups/scheduled").mkdir(parents=True)
     ports = clone(folder, TOP_LEVEL)
     async with mail_server() as mails, receiving() as receiver:
-        reader = Reader(folder, ports, {})
+        reader = Reader(folder, ports, own_paths(tmp_path))
         reader.own |= {
             rf"(?<=cancel ){UUID}|\bBOOKING\b": lambda: reader.last(
                 rf"(?:Booked .*  |deskraft cancel )({UUID})"
@@ -118,8 +138,6 @@ async def test_documented_code_blocks_run_successfully(tmp_path: Path, pages: Se
             r"https://example\.org/hook|\bURL\b": lambda: receiver.url,
             r"\bID\b": lambda: reader.last(rf"Added ({UUID})"),
             r"(?<=--identity )recovery\.key": lambda: "data/recovery.key",
-            r"/etc/deskraft/secret": lambda: "data/secret",
-            r"/var/lib/deskraft/": lambda: "data/",
             r"4711 7b69\w+": lambda: _receipt(ports["8001"]),
         }
         reader.before |= {
