@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import shlex
+import tempfile
 
 # Git sets these for hooks and `rebase --exec`. They would point a test's `git init` at this repository.
 GIT_LOCATIONS = (
@@ -24,6 +26,7 @@ def pytest_configure() -> None:
         if is_product_setting or name in GIT_LOCATIONS:
             del os.environ[name]
     _bypass_proxy_on_loopback()
+    _avoid_temporary_folder_that_needs_quotes()
 
 
 def _bypass_proxy_on_loopback() -> None:
@@ -34,3 +37,13 @@ def _bypass_proxy_on_loopback() -> None:
     elif hosts != "*":  # The star means every host only if it stands alone.
         hosts = f"{hosts},{LOOPBACK}"
     os.environ.update(no_proxy=hosts, NO_PROXY=hosts)
+
+
+def _avoid_temporary_folder_that_needs_quotes() -> None:
+    """Use /tmp instead, because tests write their paths into command lines and servers' configurations.
+
+    There, a path with a space would name a neighbour of the temporary folder.
+    """
+    folder = tempfile.gettempdir()
+    if shlex.quote(folder) != folder:
+        os.environ["TMPDIR"] = tempfile.tempdir = "/tmp"

@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+import tempfile
 
 import pytest
 
@@ -40,6 +41,16 @@ def test_hosts_that_bypassed_the_proxy_still_do(monkeypatch, name, before, after
     monkeypatch.setattr(os, "environ", {name: before})
     own_variables.pytest_configure()
     assert os.environ == {"no_proxy": after, "NO_PROXY": after}
+
+
+@pytest.mark.parametrize(
+    ("chosen", "used"), [("/var/tmp", "/var/tmp"), ("/work tmp", "/tmp"), ("/o'neil/tmp", "/tmp")]
+)
+def test_temporary_folder_is_replaced_only_if_it_needs_quotes(monkeypatch, chosen, used):
+    monkeypatch.setattr(os, "environ", {"TMPDIR": chosen})
+    monkeypatch.setattr(tempfile, "tempdir", chosen)
+    own_variables.pytest_configure()
+    assert os.environ["TMPDIR"] == tempfile.gettempdir() == used
 
 
 def test_both_plugins_are_loaded(pytestconfig):
