@@ -2,14 +2,14 @@
 // annotated for password managers. The server checks password strength, and the page shows a localized reason for a
 // rejection.
 
-import { acts, card, errorLine, errorMessage, reportIn } from "../../lib/components.js";
+import { acts, card, errorLine, reportIn, ValidationError } from "../../lib/components.js";
 import { submitting } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { MAX_PASSWORD, MIN_PASSWORD } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
-import { button, toast } from "../../lib/ui.js";
+import { button, problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
 import { exactInput, field } from "../admin/forms.js";
 
@@ -108,7 +108,8 @@ export function passwordCard(onChanged) {
 
 /** Return the text of a form's error, with a localized reason if a password was rejected. */
 function reasonOf(problem) {
+  if (problem instanceof ValidationError) return problem.message;
   const detail = problem.body?.errors?.[0]?.detail || "";
   const word = Object.keys(WEAK).find((each) => detail.includes(each));
-  return problem.code === "weak-password" && word ? translate(WEAK[word]) : errorMessage(problem);
+  return problem.code === "weak-password" && word ? translate(WEAK[word]) : problemText(problem);
 }
