@@ -14,7 +14,8 @@ from typing import Any, TypeVar
 from deskraft.daemon_threads import on_daemon_thread
 from deskraft.node.errors import StorageError
 
-STALL_SECONDS = 180.0  # A backup attempt fails after this long without progress.
+# A backup attempt fails after this long without progress. Some mounts upload a whole backup in one call.
+STALL_SECONDS = 900.0
 CHECK_SECONDS = 1.0
 CLEAN_UP_SECONDS = 0.25  # How long a stopping node waits to close, and then to delete, an unfinished backup.
 
