@@ -57,6 +57,27 @@ async def test_refusal_of_one_recipient_holds_up_no_other_email() -> None:
         assert await server.recipients(1) == ["user@example.org"]
 
 
+async def test_limit_for_every_recipient_makes_all_emails_wait() -> None:
+    setting = "smtpd_recipient_restrictions = check_recipient_access static:{450 4.7.1 Rate limit reached}"
+    async with running_postfix(setting) as server, smtp_client(settings_for(server)) as client:
+        result = await client.send("user@example.org", MAIL)
+    assert isinstance(result, Retry) and result.away
+    assert "Recipient address rejected: Rate limit reached" in result.why
+
+
+async def test_limits_of_three_recipients_hold_up_no_other_email() -> None:
+    limited = [f"user{number}@example.org" for number in (1, 2, 3)]
+    table = ", ".join(f"{{{address} = 450 4.7.1 Rate limit reached}}" for address in limited)
+    setting = f"smtpd_recipient_restrictions = check_recipient_access inline:{{{table}}}"
+    async with running_postfix(setting) as server, smtp_client(settings_for(server)) as client:
+        for address in limited * 2:
+            result = await client.send(address, MAIL)
+            assert isinstance(result, Retry) and not result.away
+            assert "Rate limit reached" in result.why
+        assert await client.send("user@example.org", MAIL) == Delivered()
+        assert await server.recipients(1) == ["user@example.org"]
+
+
 async def wait_for_mail_fault(admin: Client, text: str) -> None:
     """Wait until the doctor's only finding about mail is a fault with this text."""
     async with asyncio.timeout(WAIT_SECONDS):

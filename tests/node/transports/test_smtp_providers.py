@@ -125,6 +125,9 @@ async def test_temporary_limit_for_several_recipients_pauses_all_mail(
     [
         {"RCPT": "450 4.2.0 <{}>: Recipient address rejected: Greylisted"},
         {"RCPT": "451 Greylisted for a limited time"},
+        {"RCPT": "450 4.7.1 <{}>: Recipient address rejected: Greylisted for a limited time"},
+        {"RCPT": "452 4.2.2 <{}>: Recipient address rejected: Quota exceeded"},
+        {"RCPT": "450 4.7.1 <{}>: Recipient address rejected: The user is receiving mail at too high a rate"},
         {"DATA": "451 4.7.1 Try again later"},
         {"RCPT": "450 4.2.1 The user you are trying to contact is receiving mail at a rate that is too high"},
         {"DATA": "451 4.7.1 The recipient has exceeded the message rate limit"},
@@ -141,6 +144,79 @@ async def test_greylisting_and_recipient_limits_do_not_pause_other_mail(refusals
         for n in range(5):
             result = await client.send(f"u{n}@example.com", MAIL)
             assert isinstance(result, Retry) and not result.away
+
+
+POLICY_LIMITS = [
+    "450 4.7.1 <{}>: Recipient address rejected: Rate limit reach, retry later",
+    "450 4.2.1 <{}>: Recipient address rejected: You are sending too many emails too fast.",
+    "450 4.7.1 <{}>: Recipient address rejected: Rate limit of desk@example.org exceeded",
+    "554 5.7.1 <{}>: Recipient address rejected: Quota exceeded (number of mails in total)",
+]
+MAILU_LIMIT = "450 4.2.1 <desk@example.org>: SASL login name rejected: You are sending too many emails."
+
+
+def refuse_addresses(monkeypatch: pytest.MonkeyPatch, replies: dict[str, str]) -> list[str]:
+    """Make the test server refuse these addresses. Return a list that collects each address of `RCPT`."""
+    accept, tried = MailServer.handle_RCPT, []
+
+    async def handle(self: MailServer, server: Any, session: Any, envelope: Any, address: str, options: Any):
+        tried.append(address)
+        if address in replies:
+            return replies[address].format(address)
+        return await accept(self, server, session, envelope, address, options)
+
+    monkeypatch.setattr(MailServer, "handle_RCPT", handle)
+    return tried
+
+
+@pytest.mark.parametrize("reply", [*POLICY_LIMITS, MAILU_LIMIT])
+async def test_postfix_limit_on_the_sender_pauses_all_mail(reply: str) -> None:
+    async with mail_server() as server, smtp_client(smtp_settings(server)) as client:
+        server.refusals = {"RCPT": reply}
+        for _ in range(2):
+            result = await client.send("ann@example.com", MAIL)
+            assert is_away(result) and not result.counts
+            assert reply.format("(address)") in result.why
+        server.refusals = {}
+        assert await client.send("ann@example.com", MAIL) == Delivered()
+    assert [mail.recipient for mail in server.received] == ["ann@example.com"]
+
+
+@pytest.mark.parametrize("reply", POLICY_LIMITS)
+async def test_postfix_limits_of_single_recipients_pause_nothing(
+    reply: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    limited = [f"u{n}@example.com" for n in range(4)]
+    tried = refuse_addresses(monkeypatch, dict.fromkeys(limited, reply))
+    async with mail_server() as server, smtp_client(smtp_settings(server)) as client:
+        for address in limited * 3:
+            result = await client.send(address, MAIL)
+            assert isinstance(result, Retry) and not result.away
+        assert await client.send("ann@example.com", MAIL) == Delivered()
+    assert tried.count("desk@example.org") == len(limited), "retries must not use up that address's limit"
+    assert [mail.recipient for mail in server.received] == ["ann@example.com"]
+
+
+async def test_postfix_limit_of_the_senders_mailbox_as_recipient_pauses_mail_only_briefly(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    refuse_addresses(monkeypatch, dict.fromkeys(["ann@example.com", "desk@example.org"], POLICY_LIMITS[0]))
+    monkeypatch.setattr(smtp_module, "SUSPECTED_LIMIT_SECONDS", 0)
+    async with mail_server() as server, smtp_client(smtp_settings(server)) as client:
+        assert not is_away(await client.send("desk@example.org", MAIL))
+        result = await client.send("ann@example.com", MAIL)
+        assert is_away(result) and result.counts
+
+
+@pytest.mark.parametrize(("reply", "pauses"), [(POLICY_LIMITS[0], False), (POLICY_LIMITS[-1], True)])
+async def test_postfix_limit_is_classified_by_its_reply_if_the_sender_has_no_mailbox(
+    reply: str, pauses: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    limited = [f"u{n}@example.com" for n in range(3)]
+    unknown = {"desk@example.org": "550 5.1.1 <{}>: Recipient address rejected: User unknown"}
+    refuse_addresses(monkeypatch, dict.fromkeys(limited, reply) | unknown)
+    async with mail_server() as server, smtp_client(smtp_settings(server)) as client:
+        assert [is_away(await client.send(address, MAIL)) for address in limited] == [False, False, pauses]
 
 
 async def test_delivery_works_if_server_resets_login_on_ehlo(
