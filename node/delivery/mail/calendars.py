@@ -1,6 +1,7 @@
 """Builds the data of an email's calendar part from the state; `itip.py` serializes it.
 
 A series is shown as it is when the email is sent, so a late or repeated email cannot undo later changes. Archived occurrences are omitted.
+An attendee's email also omits dates more than 30 days ago, because their lists of attendees are deleted.
 """
 
 from __future__ import annotations

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from dateutil.relativedelta import relativedelta
 from dateutil.rrule import rrulestr, weekday
 
+# In a series' email, a date this many days of the rule from the middle date can still stand for its own day.
 MAX_DISTANCE = 200
 _PERIOD_DAYS = {"DAILY": 1, "WEEKLY": 7, "MONTHLY": 31}
 _SHORTEST_MONTH = 28
