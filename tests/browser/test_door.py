@@ -157,6 +157,10 @@ async def test_staff_sets_up_kiosk_and_prints_qr_codes(node: Node, open_page: Op
     await page.keyboard.press("Escape")
     row = page.locator("[data-kiosk]")
     await expect(row).to_contain_text("Desk B1")
+    listed = await row.bounding_box()
+    adding = await page.get_by_role("button", name="New screen").bounding_box()
+    assert listed and adding
+    assert adding["y"] - (listed["y"] + listed["height"]) >= 8
     screen = await open_page(link)
     await expect(screen.get_by_role("heading", level=1)).to_have_text("Desk B1")
 
