@@ -9,6 +9,7 @@ import { rowActions } from "../../lib/row_actions.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { button, toast } from "../../lib/ui.js";
 import { mailLanguageChoice } from "../account/messages.js";
+import { failureWarnings, readSinkFailures } from "../cluster/failures.js";
 import { field, form, frame, readSpaces, section, settings, spaceChoices, t } from "./common.js";
 import { MAIL_PLACEHOLDERS } from "./facts.js";
 
@@ -123,9 +124,10 @@ export default {
   show(container) {
     const body = frame(container, "mails");
     load(body, async () => {
-      const [items, { available, address }] = await Promise.all([
+      const [items, { available, address }, failures] = await Promise.all([
         readSpaces(),
         api.get("/api/v1/me/notifications"),
+        readSinkFailures(),
       ]);
       const space = choice([["", t("allSpaces")], ...spaceChoices(items)], "", { name: "space" });
       const tongue = mailLanguageChoice(apiLanguage());
@@ -155,6 +157,7 @@ export default {
       for (const each of [space, tongue]) each.addEventListener("change", draw);
       fill(
         body,
+        failureWarnings(failures.filter((failure) => failure.subject === "mail")),
         available ? testCard(address) : howToSetUp(),
         el("p", { class: "note", text: t("mailsHint") }),
         el(

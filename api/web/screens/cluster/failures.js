@@ -1,9 +1,10 @@
-// Warnings about lasting failures of backups, sinks and the archive, for the cluster screen and the administration.
+// Notices about lasting failures of backups, sinks and the archive, for the cluster screen and the administration.
 
 import { once, origins } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { el, icon } from "../../lib/dom.js";
 import { BACKUP_PAGE, SEGMENT_PAGE } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { bearer } from "../../lib/session.js";
 import { localMoment } from "../../lib/time.js";
@@ -16,44 +17,63 @@ export async function readFailures() {
   return answers.flatMap((answer) => answer?.body?.failures ?? []);
 }
 
-/** Build one paragraph for each failure, with its time, cause and remedy. */
-export function failureWarnings(failures) {
-  return distinctFailures(failures).map((failure) =>
-    el("p", { class: "warn", data: { warning: `failure-${failure.kind}` } }, ...partsOf(failure)),
-  );
+/** Return the lasting failures of the sinks. Every node reports them, so the page's current node is enough. */
+export async function readSinkFailures() {
+  const verdict = await api.get("/api/v1/cluster/verdict").catch(() => null);
+  return (verdict?.failures ?? []).filter(isOfSink);
 }
 
+const isOfSink = ({ kind }) => kind === "sink-failing" || kind === "sink-disabled";
+
+/**
+ * Build a notice for each failure: what has stopped, what to do, and last the technical cause. With `hasLinks`, a
+ * sink's notice links to the screen that manages the sinks.
+ */
+export function failureWarnings(failures, { hasLinks = true } = {}) {
+  return distinctFailures(failures).map((failure) => {
+    const { title, age, remedy, cause = failure.why } = partsOf(failure);
+    const since = failure.since && translate("cluster.failure.since", { when: localMoment(failure.since) });
+    const history = [since, age].filter(Boolean).join(" ");
+    const link = el("a", { href: hash("admin/webhooks"), text: translate("cluster.failure.delivery") });
+    return el(
+      "section",
+      { class: "card admin-notice failure", data: { warning: `failure-${failure.kind}` } },
+      el("h2", {}, icon("warning"), title),
+      history && el("p", { text: history }),
+      el("p", {}, remedy, hasLinks && isOfSink(failure) && [" ", link]),
+      el(
+        "p",
+        { class: "quiet" },
+        `${translate("cluster.failure.cause")} `,
+        el("code", { lang: "en", text: cause }),
+      ),
+    );
+  });
+}
+
+/** @returns {{ title: string, remedy: any, age?: string, cause?: string }} */
 function partsOf(failure) {
-  const { kind, node_id: who, subject, since, last_backup_at: newest } = failure;
-  const when = since ? `${translate("cluster.failure.since", { when: localMoment(since) })} ` : "";
-  const cause = [
-    `${translate("cluster.failure.cause")} `,
-    el("code", { lang: "en", text: failure.why }),
-    ". ",
-  ];
+  const { kind, node_id: who, last_backup_at: newest } = failure;
   const manual = (page) => [`${translate("cluster.failure.manual")} `, el("code", { text: page })];
-  if (kind === "backup") {
-    const age = newest
-      ? translate("cluster.failure.newest", { when: localMoment(newest) })
-      : translate("cluster.failure.noBackup");
-    return [
-      `${translate("cluster.failure.backup", { who })} ${when}${age} `,
-      ...cause,
-      ...manual(BACKUP_PAGE),
-    ];
-  }
+  if (kind === "backup")
+    return {
+      title: translate("cluster.failure.backup"),
+      age: newest
+        ? translate("cluster.failure.newest", { when: localMoment(newest) })
+        : translate("cluster.failure.noBackup"),
+      remedy: manual(BACKUP_PAGE),
+      cause: `${who}: ${failure.why}`,
+    };
   if (kind === "archive")
-    return [`${translate("cluster.failure.archive", { who })} ${when}`, ...cause, ...manual(SEGMENT_PAGE)];
-  if (kind !== "sink-failing" && kind !== "sink-disabled")
-    return [`${subject}: ${when}`, ...cause, failure.remedy];
-  // The id of every sink but a webhook is its kind.
-  const name = failure.host
-    ? `${translate("admin.sink.webhook")} ${failure.host}`
-    : translate(`admin.sink.${subject}`);
-  return [
-    `${translate(`cluster.failure.${kind}`, { name })} ${when}`,
-    ...cause,
-    `${translate(`cluster.failure.${kind}.remedy`)} `,
-    el("a", { href: hash("admin/webhooks"), text: translate("admin.webhooks") }),
-  ];
+    return { title: translate("cluster.failure.archive", { who }), remedy: manual(SEGMENT_PAGE) };
+  if (isOfSink(failure))
+    return { title: sinkTitle(failure), remedy: translate(`cluster.failure.${kind}.remedy`) };
+  return { title: failure.subject, remedy: failure.remedy }; // A newer node may report other kinds.
+}
+
+/** Say which delivery has stopped. The id of every sink but a webhook is its kind. */
+function sinkTitle({ kind, subject, host }) {
+  if (subject === "mail") return translate("cluster.failure.mail");
+  const name = host ? `${translate("admin.sink.webhook")} ${host}` : translate(`admin.sink.${subject}`);
+  return translate(`cluster.failure.${kind}`, { name });
 }

@@ -6,7 +6,7 @@ import { language, translate } from "../../lib/i18n.js";
 import { localMoment, localText, timeName, zoneHere, zoneName } from "../../lib/time.js";
 
 const SHOWN_SIGHTINGS = 12;
-const LOOKS = { healthy: "well", degraded: "worn", uncertain: "worn", unknown: "worn" };
+const LOOKS = { healthy: "well", attention: "worn", degraded: "worn", uncertain: "worn", unknown: "worn" };
 const REMEDY_PAGES = { authority: NEW_AUTHORITY_PAGE, certificate: RENEWAL_PAGE };
 const UNIT_SECONDS = { day: 86_400, hour: 3_600, minute: 60 };
 
