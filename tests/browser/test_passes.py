@@ -59,6 +59,7 @@ async def test_member_sees_pass_cost_balance_and_ledger(node: Node, open_page: O
     await page.get_by_role("link", name="My passes").click()
     await expect(page.locator("[data-balance]")).to_contain_text("0 desk days")
     await expect(page.locator("[data-line]")).to_have_count(2)
+    await expect(page.locator("[data-line]", has_text="Balance")).to_have_count(0)
     await assert_accessible(page)
 
 

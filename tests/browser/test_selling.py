@@ -163,6 +163,8 @@ async def test_balance_follows_a_booking_and_months_end_lists_it(node, page, tmp
     await expect(page.locator(".person-passes")).to_contain_text("2 desk days")
 
     await open_admin_view(page, f"month?month={MONDAY[:7]}")
+    await expect(page.locator("[data-row=member] > td").first).to_have_css("text-align", "end")
+    await expect(page.locator(".admin-month thead th").nth(1)).to_have_css("text-align", "end")
     await expect(page.locator("[data-row=member] > *")).to_have_text(
         ["alice", "2", "", "1 desk day", "", re.compile("Pack: 3 desk days")]
     )

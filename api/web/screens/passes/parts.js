@@ -12,7 +12,9 @@ import { button, toast } from "../../lib/ui.js";
 
 const MAX_NAMED = 5; // Holders that one warning names.
 
-const amountCell = (text) => el("td", { class: "passes-amount", text });
+/** Build the cell of an amount. A phone has no room for the headings, and shows the `label` instead. */
+const amountCell = (text, label = "") =>
+  el("td", { class: "passes-amount", text, data: label ? { label } : {} });
 
 /** Return the field that names a balance's holder in a request. */
 export const holderOf = ({ user, group }) => (group ? { group_id: group.id } : { user_id: user.id });
@@ -106,7 +108,7 @@ function lineRow(line, named) {
     [
       lineTitle(line),
       amountCell(line.amount ? `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}` : ""),
-      amountCell(translate("passes.left", { amount: amountText(line.balance, line.unit) })),
+      amountCell(amountText(line.balance, line.unit), translate("passes.balance")),
       [localMoment(line.at), ...details].filter(Boolean).join(" · "),
     ],
     { data: { line: line.kind } },
@@ -184,11 +186,11 @@ export function byDayNote(warnings = []) {
 /** Show a toast if the response to a change warns that some users book without passes, pay by the day, or cannot spend theirs. */
 export function showWarnings(response) {
   const names = exemptNames(response.warnings ?? []);
-  if (names) toast(translate("passes.exempt", { names }));
+  if (names) toast(translate("passes.exempt", { names }), { kind: "warn" });
   const byDay = byDayText(response.warnings ?? []);
-  if (byDay) toast(byDay);
+  if (byDay) toast(byDay, { kind: "warn" });
   if (response.warnings?.some((warning) => warning.code === "not-covered") && response.kind === "granted")
-    toast(translate("passes.stillNotCovered"));
+    toast(translate("passes.stillNotCovered"), { kind: "warn" });
   const unusable = (response.warnings ?? []).filter((warning) => warning.code === "unusable-passes");
   for (const [unit, warnings] of Map.groupBy(unusable, (warning) => warning.unit)) {
     const more = warnings.length > MAX_NAMED ? "…" : "";
