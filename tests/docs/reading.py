@@ -195,7 +195,7 @@ class Reader:
         )
         if checked.returncode:
             self.stumbles.append(f"{block}: {checked.stderr}")
-        for line in block.text.splitlines():
+        for line in block.text.replace("\\\n", " ").splitlines():
             words = [word for word in shlex.split(line, comments=True) if not re.match(r"[A-Z_]+=", word)]
             options = {word for word in words if word.startswith("--")}
             program = list(itertools.takewhile(lambda word: not word.startswith("--"), words))
