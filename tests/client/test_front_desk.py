@@ -78,7 +78,7 @@ def test_token_without_a_role_is_told_why_it_cannot_book_for_others(deskraft: Sh
     node.on("GET /api/v1/me/deputies", problem(403, "not-in-scope"))
     result = deskraft("book", "A1", "2026-12-01", "10:00", "--for", "annie")
     assert result.exit_code == 1
-    assert "does not have the role of staff or of an administrator" in result.stderr
+    assert "a token must belong to staff" in result.stderr
 
 
 def test_staff_role_is_assigned_removed_and_shown(deskraft: Shell, node: FakeNode) -> None:

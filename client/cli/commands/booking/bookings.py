@@ -299,8 +299,8 @@ async def _represented(client: Client, not_staff: Refused) -> Sequence[PersonVie
         if refused.code != "not-in-scope":
             raise
         detail = (
-            "This access token does not have the role of staff or of an administrator, so it cannot act "
-            "for another person. A deputy must log in instead."
+            "To act for another person, a token must belong to staff, or belong to an administrator and have "
+            "an admin: scope. A deputy must log in instead."
         )
         raise Refused(msgspec.structs.replace(not_staff.problem, detail=detail)) from None
 
