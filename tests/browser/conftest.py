@@ -53,6 +53,8 @@ OPTIONS = (
     "--disable-component-update",
     "--disable-dev-shm-usage",
     f"--host-resolver-rules={', '.join(RESOLVER_RULES)}",
+    # A proxy from `http_proxy` would bypass those rules. The headless shell ignores --no-proxy-server.
+    "--proxy-server=direct://",
     # All tabs of a context share one renderer process, which `Profiles` keeps alive.
     "--renderer-process-limit=1",
     "--disable-site-isolation-trials",
