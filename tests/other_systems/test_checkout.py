@@ -31,3 +31,6 @@ def test_ci_runs_every_python_that_the_package_and_the_readme_name():
     assert workflow["jobs"]["test"]["strategy"]["matrix"]["python"] == versions
     assert f"Python {versions[0]} to {versions[-1]}" in (ROOT / "README.md").read_text()
     assert f"NEWEST_PYTHON={versions[-1]}\n" in (ROOT / ".ci/run").read_text()
+    steps = workflow["jobs"]["test"]["steps"]
+    (condition,) = (step["if"] for step in steps if ".ci/as-ordinary-user" in step.get("run", ""))
+    assert condition == f"matrix.python == '{versions[-1]}'"
