@@ -1,6 +1,6 @@
 """A pytest plugin that deletes the temporary folders of a run that has passed. A failed run keeps them.
 
-pytest's own `tmp_path_retention_policy` deletes after each test, and so gives later tests the same paths again.
+pytest's own `tmp_path_retention_policy` deletes after each test, so later tests would reuse its paths.
 """
 
 from __future__ import annotations
