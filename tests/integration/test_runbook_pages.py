@@ -47,6 +47,7 @@ curl() {
 apt-get() { :; }
 chown() { :; }
 nft() { :; }
+runuser() { :; }
 deskraft() { [[ $* != *status* ]] || echo '{"may_fail": 1}'; }
 """
 CONFIG = """\
