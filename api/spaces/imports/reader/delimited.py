@@ -95,6 +95,11 @@ def split_line(line: str, delimiter: str) -> list[str]:
         return _with_bare_quotes(line, delimiter)
 
 
+def filled_count(cells: Sequence[str]) -> int:
+    """Return the number of cells that are not blank."""
+    return sum(bool(cell.strip()) for cell in cells)
+
+
 def lines(text: str) -> Iterator[str]:
     """Yield the lines of a text, including their line breaks."""
     return (match[0] for match in _LINE.finditer(text))

@@ -6,29 +6,36 @@ whose rows are quoted whole.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import islice
+from itertools import islice, takewhile, tee
 from typing import NamedTuple
 
-from deskraft.api.spaces.imports.reader.columns import ADDRESS, Header, find_header
+from deskraft.api.spaces.imports.reader.columns import (
+    ADDRESS,
+    Header,
+    find_header,
+    known_columns,
+    with_recognised_columns,
+)
 from deskraft.api.spaces.imports.reader.delimited import (
     DELIMITERS,
     HEADER_SEARCH_LINES,
     Candidate,
     Record,
+    filled_count,
     readable,
     split_line,
 )
-from deskraft.api.spaces.imports.reader.errors import MAX_VALUE_CHARACTERS
+from deskraft.api.spaces.imports.reader.errors import MAX_VALUE_CHARACTERS, LineError
+from deskraft.api.spaces.imports.reader.packing_warnings import (
+    hides_cells,
+    is_address,
+    is_punctuation,
+    packing_warning,
+)
 from deskraft.api.spaces.imports.reader.vocabulary import What, key_of
 from deskraft.wire.problems import LineView
-
-_CAUSES = {
-    "one-column-heading": "the heading does not split into known columns",
-    "one-column-row": "this row does not split into as many cells as the heading",
-    "one-column-address": "an address in this row would not stand alone in its cell",
-}
 
 
 class Body(NamedTuple):
@@ -40,29 +47,52 @@ class Body(NamedTuple):
 
 
 def find_body(
+    header: Header,
     candidates: Sequence[Candidate],
     records_below: Callable[[Candidate], Iterator[Record]],
     what: What,
     chosen: Mapping[str, str],
-) -> Body | None:
-    """Find the header among the candidates, and split packed rows. Return None if all lines are empty.
+) -> Body:
+    """Return the table with its packed rows split. `header` is the best of the unsplit candidates.
 
-    Rows are split only if the heading names known columns, every row has as many cells as the heading, and
-    each address then stands alone in its cell.
+    Rows are split only if the heading names two known columns and has no address, every row has as many cells
+    as the heading, and each address then stands alone in its cell.
     """
-    header = find_header(candidates, what, chosen)
-    if header is None:
-        return None
     plain = Body(header, partial(records_below, header.record))
     packed = _packed_header(candidates, records_below, what, chosen) if len(header.fields) < 2 else None
     if packed is not None and len(packed.header.fields) > len(header.fields):
-        return _split_if_alike(packed, plain, is_packed=lambda _: True)
-    if sum(bool(cell.strip()) for cell in header.record.cells) > 1:
-        return _with_quoted_rows_split(plain) if header.record.delimiter else plain
-    for line, cells in islice(readable(plain.records()), HEADER_SEARCH_LINES):
-        if any(_hides_cells(_lone_text(cells), delimiter) for delimiter in DELIMITERS):
-            return plain._replace(warning=_warning(line, "one-column-heading"))
+        # A packed heading may be a title or a footnote of an ordinary table, or an export pasted below it.
+        end = packed.header.record.line
+        own_rows = takewhile(lambda record: record[0] < end or end < header.record.line, plain.records())
+        if not has_real_columns(header, own_rows, what, chosen):
+            return _split_if_known(packed, plain, what)
+    if header.record.delimiter and filled_count(header.record.cells) > 1:
+        return _with_quoted_rows_split(plain)
     return plain
+
+
+def has_real_columns(
+    header: Header, records: Iterator[Record], what: What, chosen: Mapping[str, str]
+) -> bool:
+    """Return whether the records can be imported unsplit. The address column may be known only by its values.
+
+    A single column counts only if it lists addresses, because a note or a packed row may also contain one.
+    """
+    rows, sample = tee(readable(records))
+    first = [cells for _, cells in islice(sample, HEADER_SEARCH_LINES)]
+    is_one_column = filled_count(header.record.cells) == 1 or all(filled_count(cells) < 2 for cells in first)
+    if is_one_column and not _lists_addresses(first):
+        return False
+    try:
+        return not with_recognised_columns(header, rows, what, chosen, {}).missing(what)
+    except LineError:  # Several columns hold addresses, and the import will ask which to use.
+        return True
+
+
+def _lists_addresses(rows: Iterable[Sequence[str]]) -> bool:
+    """Return whether most rows with an address are like `ann@example.org` or `Ann <ann@example.org>`."""
+    texts = [text for cells in rows if "@" in (text := _lone_text(cells).strip())]
+    return 2 * sum(is_address(text) or text.endswith(">") for text in texts) > len(texts)
 
 
 def _packed_header(
@@ -73,14 +103,24 @@ def _packed_header(
 ) -> Body | None:
     """Return the best header that a single cell splits into, with its unsplit records, or None."""
     mapped = {key_of(heading) for heading, field in chosen.items() if field}
+    # A line of CSV has a reading for each delimiter. It is packed only if no reading finds a second cell.
+    wide_lines = {candidate.line for candidate in candidates if filled_count(candidate.cells) > 1}
+    is_below_address = False
     origins: list[tuple[Candidate, Candidate]] = []
     # Of a line's readings, the widest comes first, because that reading has dropped any trailing delimiters.
     for candidate in sorted(candidates, key=lambda candidate: (candidate.line, -len(candidate.cells))):
         text = _lone_text(candidate.cells)
         if key_of(text[:MAX_VALUE_CHARACTERS]) in mapped:  # The request maps this cell as one column.
             return None
+        # A row with an address is data, even if a value such as "User" is also a heading.
+        if any("@" in cell and ADDRESS.search(cell) for cell in candidate.cells):
+            is_below_address = True
+            continue
+        if candidate.line in wide_lines:
+            continue
         for delimiter in DELIMITERS:
-            if delimiter in text and len(cells := split_line(text, delimiter)) > 1:
+            is_footnote = is_below_address and is_punctuation(delimiter, text)
+            if delimiter in text and not is_footnote and len(cells := split_line(text, delimiter)) > 1:
                 origins.append((candidate._replace(cells=cells, delimiter=delimiter), candidate))
     header = find_header((split for split, _ in origins), what, chosen)
     if header is None:
@@ -89,12 +129,25 @@ def _packed_header(
     return Body(header, partial(records_below, origin))
 
 
+def _split_if_known(packed: Body, plain: Body, what: What) -> Body:
+    """Split the rows below a packed heading with two known columns. One known word may be a coincidence."""
+    heading = packed.header.record
+    # A column that the request ignores is still a known one.
+    known = {*packed.header.fields.values(), *known_columns(heading.cells, what).values()}
+    if len(known) > 1:
+        return _split_if_alike(packed, plain, is_packed=lambda _: True)
+    for line, cells in islice(readable(packed.records()), HEADER_SEARCH_LINES):
+        if any(heading.delimiter in cell for cell in cells):
+            return plain._replace(warning=packing_warning(line, "one-column-heading"))
+    return plain
+
+
 def _with_quoted_rows_split(plain: Body) -> Body:
     """Split the rows that are quoted whole below an ordinary CSV header.
 
     Excel quotes only the rows that need it. Among ordinary rows, a single cell may also be a section's
     heading or a footnote, so it counts as a packed row only if it has an address or a quoted value among its
-    parts.
+    parts, and is not punctuated like a sentence.
     """
     delimiter = plain.header.record.delimiter
 
@@ -102,7 +155,10 @@ def _with_quoted_rows_split(plain: Body) -> Body:
         if len(cells) != 1:
             return False
         has_quoted_value = delimiter in cells[0] and f'{delimiter}"' in delimiter + cells[0]
-        return has_quoted_value or _hides_cells(cells[0], delimiter)
+        return has_quoted_value or hides_cells(cells[0], delimiter)
+
+    def is_packed_without_spaces(cells: Sequence[str]) -> bool:
+        return is_packed(cells) and not is_punctuation(delimiter, cells[0])
 
     def may_be_packed(cells: Sequence[str]) -> bool:
         # A delimiter before a space is punctuation, as in "Desk 1, window".
@@ -110,7 +166,9 @@ def _with_quoted_rows_split(plain: Body) -> Body:
 
     if all(may_be_packed(cells) for _, cells in readable(plain.records())):
         return _split_if_alike(plain, plain, is_packed=lambda _: True)
-    return _split_if_alike(plain, plain, is_packed)
+    if all(len(cells) < 2 for _, cells in readable(plain.records())):
+        return _split_if_alike(plain, plain, is_packed)
+    return _split_if_alike(plain, plain, is_packed_without_spaces)
 
 
 def _split_if_alike(packed: Body, plain: Body, is_packed: Callable[[Sequence[str]], bool]) -> Body:
@@ -127,9 +185,9 @@ def _split_if_alike(packed: Body, plain: Body, is_packed: Callable[[Sequence[str
         has_delimiter = has_delimiter or any(heading.delimiter in cell for cell in cells)
         parts = split_line(_lone_text(cells), heading.delimiter)
         if warning is None and len(parts) != len(heading.cells):
-            warning = _warning(line, "one-column-row")
-        if warning is None and any(ADDRESS.search(part) and not _is_address(part) for part in parts):
-            warning = _warning(line, "one-column-address")
+            warning = packing_warning(line, "one-column-row")
+        if warning is None and any(ADDRESS.search(part) and not is_address(part) for part in parts):
+            warning = packing_warning(line, "one-column-address")
         if warning is not None and has_delimiter:
             return plain._replace(warning=warning)
 
@@ -144,27 +202,3 @@ def _lone_text(cells: Sequence[str]) -> str:
     """Return the text of the only filled cell, or an empty string if there is no such cell."""
     texts = [cell for cell in cells if cell.strip()]
     return texts[0] if len(texts) == 1 else ""
-
-
-def _hides_cells(text: str, delimiter: str) -> bool:
-    """Return whether the text splits into an address and other values.
-
-    `Berg, Ann <ann@example.org>` does not.
-    """
-    if "@" not in text:
-        return False
-    parts = [part for part in split_line(text, delimiter) if part.strip()]
-    return any(map(_is_address, parts)) and any("@" not in part for part in parts)
-
-
-def _is_address(text: str) -> bool:
-    return bool(ADDRESS.fullmatch(text.strip()))
-
-
-def _warning(line: int, code: str) -> LineView:
-    # The warning does not quote the row, which may contain a password.
-    detail = (
-        f"several columns seem to be packed into one, and are not split, because {_CAUSES[code]}: "
-        "correct that, or import the original CSV file"
-    )
-    return LineView(line, code, detail)

@@ -5,6 +5,8 @@ import io
 
 import pytest
 
+from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.opening import open_table
 from tests.api.support.files import read_table, workbook
 from tests.api.support.imports import exported_columns, import_table, line_errors, run_job
 
@@ -87,6 +89,9 @@ def test_packed_row_among_plain_rows_is_split_but_a_section_heading_is_not():
         (["Name, Email", "Berg, Ann <ann@example.org>"], [(2, "one-column-address")]),
         (["Wer;Kontakt", "Ann Berg;ann@example.org"], [(2, "one-column-heading")]),
         (["Email", "Ann Berg;ann@example.org;Left"], [(2, "one-column-heading")]),
+        (["Email;Phone", "ann@example.org;101"], [(2, "one-column-heading")]),
+        (["Email", "ann@example.org", "Tom Roth;tom@example.org"], [(3, "one-column-heading")]),
+        (["Email", "ann@example.org", "Questions, hr@example.org"], []),
         (["Email", "Berg, Ann <ann@example.org>"], []),
         (["Contact", "Berg, Ann <ann@example.org>"], []),
         (["Email", "ann@example.org; berg@example.org"], []),
@@ -108,6 +113,121 @@ def test_doubtful_or_true_single_column_stays_whole(pack, lines, warnings):
 )
 def test_rows_that_fill_only_the_first_column_keep_their_punctuation(what, heading, field, values):
     assert contents(f"{heading}\n{quoted(values)}", what) == ([{field: value} for value in values], [])
+
+
+@pytest.mark.parametrize("pack", [as_workbook, quoted])
+@pytest.mark.parametrize(
+    "rows",
+    [
+        ["Vera Lind,vera@example.org,User", "Tom Roth,tom@example.org,Editor"],
+        ["vera@example.org,User,Active", "tom@example.org,Editor,Active"],
+        [*STAFF[1:], "Eva Lind;eva@example.org;;", "Columns: name, email, team", "Ask Ann, Tom, Eva"],
+    ],
+)
+def test_data_row_or_footnote_does_not_become_the_heading(pack, rows):
+    assert contents(pack(["Members", *rows])) == (
+        [{"email": row} for row in rows],
+        [(2, "one-column-heading")],
+    )
+
+
+@pytest.mark.parametrize("pack", [as_workbook, quoted])
+def test_refusal_of_a_packed_heading_with_one_known_column_names_the_packing(pack):
+    table = open_table(pack(["Desk;Colour", "A1;red"]), "seats")
+    with pytest.raises(LineError) as caught:
+        table.scan()
+    assert [line.code for line in table.refusal(caught.value)] == ["column-missing", "one-column-heading"]
+
+
+def test_ignoring_one_of_two_known_columns_keeps_the_rows_split():
+    book = as_workbook(["Name;Email", "Ann Berg;ann@example.org"])
+    assert contents(book, columns={"Name": ""}) == ([{"email": "ann@example.org"}], [])
+
+
+def as_csv(rows, **dialect):
+    text = io.StringIO()
+    csv.writer(text, **dialect).writerows(rows)
+    return text.getvalue()
+
+
+FORMATS = {
+    "workbook": lambda rows: workbook(*rows),
+    "CSV": lambda rows: as_csv(rows, delimiter=";"),
+    "quoted CSV": lambda rows: as_csv(rows, quoting=csv.QUOTE_ALL),
+}
+
+
+def packing_warnings(source, what="people"):
+    return [(warning.line, warning.code) for warning in open_table(source, what).warnings]
+
+
+@pytest.mark.parametrize("save", ["workbook", "CSV"])
+@pytest.mark.parametrize(
+    "rows",
+    [
+        [[STAFF[0], "Remarks"], [STAFF[1], "new"], [STAFF[2], ""]],
+        [["No", STAFF[0]], ["1", STAFF[1]], ["2", STAFF[2]]],
+        [["Employee ID", STAFF[0]], ["1", STAFF[1]], ["2", STAFF[2]]],
+        [["Wer;Kontakt", "Remarks"], ["Ann Berg;ann@example.org", "new"]],
+        [["Email", "Remarks"], [STAFF[1], "new"], [STAFF[2], ""]],
+        [["Name;Status", "Email"], ["Tom Roth;Left", "tom@example.org"]],
+    ],
+)
+def test_packed_rows_beside_another_column_give_a_warning(save, rows):
+    (warning,) = open_table(FORMATS[save](rows), "people").warnings
+    assert (warning.line, warning.code) == (2, "one-column-heading")
+    assert "another column stands beside them" in warning.detail
+
+
+@pytest.mark.parametrize(
+    ("what", "text"),
+    [
+        ("people", "No;Name,Email,Status\n1;Tom Roth,tom@example.org,Left\n"),
+        ("people", "Name,Email,Status;Remarks\nTom Roth,tom@example.org,Left;new\n"),
+        ("people", '"Name,Email,Status";"Remarks"\n"Tom Roth,tom@example.org,Left";"new"\n'),
+        ("seats", 'Number,"Desk,Zone"\n1,"A1,North"\n'),
+    ],
+)
+def test_csv_with_a_column_added_to_packed_rows_gives_a_warning(what, text):
+    assert packing_warnings(text, what) == [(2, "one-column-heading")]
+
+
+def test_packed_rows_beside_row_numbers_give_a_warning_below_a_title():
+    book = workbook(["Staff list"], ["No", STAFF[0]], [1, STAFF[1]], [2, STAFF[2]])
+    assert packing_warnings(book) == [(3, "one-column-heading")]
+
+
+@pytest.mark.parametrize("save", FORMATS)
+@pytest.mark.parametrize("heading", [["Email", "Name"], ["Work address", "Name"], ["Email", "Phone", "Room"]])
+@pytest.mark.parametrize(
+    "footnotes",
+    [
+        ["Questions, hr@example.org"],
+        ["Contact: HR; hr@example.org"],
+        ["Columns: name, email, team", "Ask Ann, Tom, Eva"],
+    ],
+)
+def test_footnote_below_a_complete_table_is_not_split_and_gives_no_warning(save, heading, footnotes):
+    addresses = ["ann@example.org", "eva@example.org", "tom@example.org"]
+    rows = [heading, *([address, "B"] for address in addresses), *([text] for text in footnotes)]
+    if save == "CSV" and len(footnotes) > 1:  # Unquoted commas would make this footnote an ordinary heading.
+        rows[-2:] = [[text.replace(",", ";")] for text in footnotes]
+    cells, warnings = contents(FORMATS[save](rows))
+    assert [row["email"] for row in cells[:3]] == addresses
+    assert [row["email"] for row in cells[3:]] == [text for (text,) in rows[4:]]
+    assert warnings == []
+
+
+@pytest.mark.parametrize("save", FORMATS)
+def test_address_in_a_remark_gives_no_warning(save):
+    rows = [["Name", "Work address", "Manager"], ["Ann Berg", "ann@example.org", "Tom, tom@example.org"]]
+    assert packing_warnings(FORMATS[save](rows)) == []
+
+
+def test_export_pasted_below_a_table_does_not_replace_it():
+    book = workbook(["Email", "Phone"], ["eva@example.org", "101"], [], *([line] for line in STAFF))
+    table = open_table(book, "people")
+    assert (table.header.record.line, table.header.fields) == (1, {"email": 0})
 
 
 def test_rows_without_addresses_are_split_below_a_plain_heading():
