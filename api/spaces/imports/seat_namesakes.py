@@ -1,4 +1,7 @@
-"""Tells apart rows of seats that have one name and differ in an ignored column, such as desk 1 of each wing."""
+"""Tells apart rows of seats that have one name and differ in an ignored column, such as desk 1 of each wing.
+
+The rows get names such as "1 (East)". An existing seat "1" becomes "1 (East)", and keeps its bookings.
+"""
 
 from __future__ import annotations
 
