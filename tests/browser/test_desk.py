@@ -94,7 +94,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
     await assert_no_sideways_scroll(page)
     await page.emulate_media(media="print")
     await expect(booking_row(page, "Vera Orlova")).to_be_visible()
-    for gone in (".desk-seats", "[data-act]", "[type=search]"):
+    for gone in (".desk-seats", ".desk-heading", ".date-picker", "[data-act]", "[type=search]"):
         await expect(page.locator(gone).first).to_be_hidden()
 
 
@@ -129,7 +129,7 @@ async def test_front_desk_books_with_keyboard_only(node: Node, open_page: OpenPa
     await expect(form.get_by_role("alert")).to_have_text("Choose a person from the list.")
     await form.locator("[name=who]").fill("Bob")
     await page.keyboard.press("Enter")
-    cell = page.locator(".desk-seats").get_by_role("button", name="bob, 10:00–11:00")
+    cell = page.locator(".desk-seats").get_by_role("button", name="bob, expected, 10:00–11:00")
     await expect(cell).to_be_visible()
     await press_enter(page.get_by_role("button", name="Undo"))
     await expect(cell).to_have_count(0)

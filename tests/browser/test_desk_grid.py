@@ -112,13 +112,16 @@ async def test_request_for_another_day_is_listed_until_it_is_approved(
     await expect(page.locator("[data-request]")).to_have_count(0)
 
 
-async def test_bar_shows_its_hours_only_where_they_fit(node: Node, open_page: OpenPage) -> None:
+async def test_bar_shows_its_state_and_adds_its_hours_only_where_they_fit(
+    node: Node, open_page: OpenPage
+) -> None:
     office = await office_with_admin_alice(node)
     await booked(node, office.bob, "A1", MONDAY, 8, 1)
-    await booked(node, office.bob, "A1", MONDAY, 9, 2)
+    await booked(node, office.bob, "A1", MONDAY, 9, 4)
     page = await own_screen(node, open_page, f"desk?space=hq&date={MONDAY}&as=seats", device="phone")
-    assert await page.locator(".desk-seats").get_by_text("09:00–11:00").evaluate(BEGINNING_IS_SEEN)
+    assert await page.locator(".desk-seats").get_by_text("09:00–13:00").evaluate(BEGINNING_IS_SEEN)
     assert not await page.locator(".desk-seats").get_by_text("08:00–09:00").evaluate(BEGINNING_IS_SEEN)
+    assert await page.locator(".desk-seats").get_by_text("expected").first.evaluate(BEGINNING_IS_SEEN)
 
 
 async def test_scrolled_grid_keeps_names_beside_clean_labels(node: Node, open_page: OpenPage) -> None:

@@ -22,6 +22,15 @@ async def test_front_desk_search_filters_seat_grid(node, open_page):
     await expect(seats.first).to_be_visible()
 
 
+async def test_front_desk_search_finds_surname_first(node, open_page):
+    token = await node.user("nora")
+    assert (await node.put("/api/v1/me/display-name", {"display_name": "Vera Orlova"}, token)).ok
+    await booked(node, token, "B1", MONDAY, 10)
+    page = await open_desk(node, open_page)
+    await page.get_by_role("searchbox").fill("Orlova Vera")
+    await expect(page.locator(".wanted")).to_contain_text("Vera Orlova")
+
+
 async def test_history_shows_meeting_title(node, open_page):
     await (await RoomOffice().open(node)).book(subject="Budget")
     page = await own_screen(node, open_page, "history")

@@ -67,7 +67,7 @@ async def test_staff_books_extends_and_ends_booking_for_member(
 ) -> None:
     await register_and_log_in(node, "jlee", display_name="Jennifer Lee")
     page = await open_busy_desk(node, open_page, "desk?as=seats", language=language, device=device)
-    hours = page.locator(".desk-row[aria-hidden] span")
+    hours = page.locator(".desk-heading span")
     await expect(hours.first).to_have_text("10:00")
     await check_layout(page)
     if device == "desktop":

@@ -275,7 +275,7 @@ async def test_dialog_of_a_visitor_offers_has_left_and_keeps_cancel_in_its_menu(
     await booking.click()
     await page.get_by_role("button", name="Check in").click()
     await expect(page.locator("dialog")).to_have_count(0)
-    await expect(booking).to_contain_text("✓")
+    await expect(booking).to_contain_text("checked in")
     await booking.click()
     await expect(page.locator("dialog footer > button")).to_have_text(["Extend", "Move", "Note", "Has left"])
     await assert_accessible(page)

@@ -3,14 +3,14 @@
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { byName } from "../../lib/names.js";
-import { searchKey } from "../../lib/search.js";
+import { searchKey, searchWords } from "../../lib/search.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
 import { nameOf } from "./actions.js";
 
 /** Build the section that lists the visitors whose name, host or room matches the search text. Return [] if none match. */
 export function visitorsSection(items, text) {
-  const words = searchKey(text).split(/\s+/);
+  const words = searchWords(text);
   const visits = items
     .filter((item) => isLive(item) || item.status === "completed")
     .flatMap((item) =>
@@ -36,7 +36,8 @@ export function visitorsSection(items, text) {
       "section",
       { class: "card desk-visitors", "aria-labelledby": "desk-visitors" },
       el("h2", { id: "desk-visitors", text: translate("desk.visitors", { count: visits.length }) }),
-      el("ul", { class: "plain" }, visits.map(row)),
+      // The list scrolls in a low window, so the keyboard must reach it.
+      el("ul", { class: "plain", tabindex: "0", "aria-labelledby": "desk-visitors" }, visits.map(row)),
     ),
   ];
 }
