@@ -103,8 +103,7 @@ def _packed_header(
 ) -> Body | None:
     """Return the best header that a single cell splits into, with its unsplit records, or None."""
     mapped = {key_of(heading) for heading, field in chosen.items() if field}
-    # A line of CSV has a reading for each delimiter. It is packed only if no reading finds a second cell.
-    wide_lines = {candidate.line for candidate in candidates if filled_count(candidate.cells) > 1}
+    wide_lines = _wide_lines(candidates)
     is_below_address = False
     origins: list[tuple[Candidate, Candidate]] = []
     # Of a line's readings, the widest comes first, because that reading has dropped any trailing delimiters.
@@ -114,7 +113,7 @@ def _packed_header(
             return None
         # A row with an address is data, even if a value such as "User" is also a heading.
         if any("@" in cell and ADDRESS.search(cell) for cell in candidate.cells):
-            is_below_address = True
+            is_below_address = candidate.line > candidates[0].line  # The first line may be a title.
             continue
         if candidate.line in wide_lines:
             continue
@@ -127,6 +126,16 @@ def _packed_header(
         return None
     origin = next(candidate for split, candidate in origins if split is header.record)
     return Body(header, partial(records_below, origin))
+
+
+def _wide_lines(candidates: Sequence[Candidate]) -> set[int]:
+    """Return the lines that have a second column. A line of CSV has a reading for each delimiter.
+
+    `Name,Email;;` has none: the semicolons are the file's delimiters, and its other columns are empty.
+    """
+    split = [candidate for candidate in candidates if len(candidate.cells) > 1]
+    padded = {candidate.line for candidate in split if filled_count(candidate.cells) == 1}
+    return {candidate.line for candidate in split} - padded
 
 
 def _split_if_known(packed: Body, plain: Body, what: What) -> Body:

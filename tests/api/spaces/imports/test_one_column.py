@@ -144,6 +144,19 @@ def test_ignoring_one_of_two_known_columns_keeps_the_rows_split():
     assert contents(book, columns={"Name": ""}) == ([{"email": "ann@example.org"}], [])
 
 
+@pytest.mark.parametrize(
+    "lines", [("Name,Email;;", "Ann,a@example.org;;"), ("Name;Email,", "Ann;a@example.org,")]
+)
+def test_empty_columns_beside_packed_rows_do_not_prevent_the_split(lines):
+    assert contents("\n".join(lines)) == ([{"display_name": "Ann", "email": "a@example.org"}], [])
+
+
+@pytest.mark.parametrize("pack", [as_workbook, quoted])
+def test_address_in_the_title_does_not_make_the_heading_a_footnote(pack):
+    source = pack(["Exported by hr@example.org", "Desk, Zone", "A1, North"])
+    assert contents(source, "seats") == ([{"seat": "A1", "zone": "North"}], [])
+
+
 def as_csv(rows, **dialect):
     text = io.StringIO()
     csv.writer(text, **dialect).writerows(rows)
