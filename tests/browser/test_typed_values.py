@@ -122,6 +122,47 @@ async def test_book_after_a_refused_date_books_nothing(node: Node, open_page: Op
     assert [line for line in sent if line.startswith("POST") and line.endswith("/bookings")] == []
 
 
+async def open_date_field(node: Node, open_page: OpenPage) -> tuple[Locator, Locator]:
+    """Open Monday's booking screen, and return its date field and its Book button."""
+    await node.user()
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}")
+    book = bar(page).locator("button.main")
+    await expect(book).to_be_enabled()
+    return page.locator(".date-other input"), book
+
+
+async def test_long_press_after_a_refused_date_books_nothing(node: Node, open_page: OpenPage) -> None:
+    field, book = await open_date_field(node, open_page)
+    page = field.page
+    await type_date(field, "27-02-15")
+    await expect(book).to_be_enabled()
+    await book.evaluate("(book) => book.parentNode.addEventListener('click', () => (window.hit = true))")
+    await book.hover()
+    await page.mouse.down()
+    await expect(page.locator(".toast.bad")).to_contain_text("Enter a date from")
+    await expect(book).to_be_enabled()
+    await page.mouse.up()
+    assert await page.evaluate("window.hit") is None
+    await press_once(book)
+    await expect(bar(page)).to_have_attribute("data-mode", "done")
+
+
+async def test_book_works_at_once_after_the_date_is_cleared(node: Node, open_page: OpenPage) -> None:
+    field, book = await open_date_field(node, open_page)
+    await field.fill("")
+    await press_once(book)
+    await expect(bar(field.page)).to_have_attribute("data-mode", "done")
+
+
+async def test_typed_date_counts_without_a_change_event(node: Node, open_page: OpenPage) -> None:
+    """WebKit fires only "input" while a date is typed."""
+    field, _ = await open_date_field(node, open_page)
+    await field.page.evaluate("addEventListener('change', (event) => event.stopPropagation(), true)")
+    await type_date(field, "2026-12-15")
+    await field.press("Enter")
+    await expect_picked(field.page.locator("main"), "2026-12-15")
+
+
 async def test_impossible_date_is_refused_by_filter_and_export(node: Node, open_page: OpenPage) -> None:
     page = await promoted_screen(node, open_page, "history")
     await page.locator(".history-filters summary").click()

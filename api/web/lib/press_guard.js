@@ -31,7 +31,7 @@ const WRITING =
 let shown = [];
 /** @type {Set<Spot>} The controls that have left their places a moment ago. */
 const vacated = new Set();
-/** @type {Spot & { node: Element, at: number, isRepeat: boolean } | null} The last press of a finger or the mouse, until a key is pressed. */
+/** @type {Spot & { node: Element, at: number, isRepeat: boolean, isIgnored?: boolean } | null} The last press of a finger or the mouse, until a key is pressed. */
 let finger = null;
 /** @type {{ node: Element | null, meaning: string }} The focus of the previous frame. */
 let focus = { node: null, meaning: "" };
@@ -163,6 +163,11 @@ export function holdControls(container, until = pause(HOLD_MS)) {
   markHeld();
 }
 
+/** Let the current press of a finger or the mouse write nothing, even if it outlasts a hold. */
+export function ignorePress() {
+  if (finger?.meaning) finger.isIgnored = true;
+}
+
 /** Return whether the last press was the second of a double tap. */
 export const isSecondTap = () => Boolean(finger?.isRepeat);
 
@@ -192,6 +197,7 @@ const submitsTyped = ({ detail, target }) =>
 // A tap, a click, Enter and Space all end in this event.
 listen("click", (event) => {
   if (event.isTrusted) expectChange();
+  if (event.detail && finger?.isIgnored) ignore(event);
   if (event.target.closest("[data-held]") && !submitsTyped(event)) ignore(event);
 });
 
