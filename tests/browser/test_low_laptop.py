@@ -16,8 +16,9 @@ from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, called, own_screen
 
 COVERED_STARTS = """(chips) => {
-  const { top } = document.querySelector(".book-bar").getBoundingClientRect();
-  return chips.filter((chip) => chip.getBoundingClientRect().bottom > top).map((chip) => chip.textContent);
+  const { top, right } = document.querySelector(".book-bar").getBoundingClientRect();
+  const isCovered = (box) => box.bottom > top && box.left < right;
+  return chips.filter((chip) => isCovered(chip.getBoundingClientRect())).map((chip) => chip.textContent);
 }"""
 
 
@@ -59,6 +60,18 @@ async def test_bar_of_own_booking_covers_no_start_time(node: Node, open_page: Op
     assert await page.locator(".time-starts label").evaluate_all(COVERED_STARTS) == []
 
 
+async def test_bar_of_full_hours_covers_no_start_time(node: Node, open_page: OpenPage) -> None:
+    await create_space(node)
+    await node.register("alice")
+    for seat_id in ("D1", "D2"):
+        booking = {"space_id": "plan", "seat_id": seat_id, "starts_at": f"{TUESDAY}T12:00:00+03:00"}
+        await called(node, await node.admin(), "/api/v1/bookings", booking)
+    page = await open_book(node, open_page)
+    await page.locator(".time-starts input").nth(4).click()
+    await expect(bar(page).get_by_role("button", name="Ждать любое место")).to_be_in_viewport(ratio=1)
+    assert await page.locator(".time-starts label").evaluate_all(COVERED_STARTS) == []
+
+
 async def test_note_on_approval_stays_in_view(node: Node, open_page: OpenPage) -> None:
     await create_space(node, approval_minutes=60)
     await node.register("alice")
@@ -67,11 +80,24 @@ async def test_note_on_approval_stays_in_view(node: Node, open_page: OpenPage) -
     assert await page.locator(".time-starts label").evaluate_all(COVERED_STARTS) == []
 
 
-async def test_duration_that_adds_a_note_leaves_the_button_in_place(node: Node, open_page: OpenPage) -> None:
+async def test_note_on_passes_covers_no_start_time(node: Node, open_page: OpenPage) -> None:
+    await create_space(node, passes_required=True)
+    await node.register("alice")
+    page = await open_book(node, open_page)
+    await expect(page.locator(".passes-left")).to_contain_text("остаток")
+    await expect(bar(page).locator(".book-note", has_text="абонемент")).to_be_in_viewport(ratio=1)
+    assert await page.locator(".time-starts label").evaluate_all(COVERED_STARTS) == []
+
+
+@pytest.mark.parametrize(("width", "height"), [(1093, 525), (1366, 657)])
+async def test_duration_that_adds_a_note_leaves_the_button_in_place(
+    node: Node, open_page: OpenPage, width: int, height: int
+) -> None:
     await create_space(node, one_seat_at_a_time=True)
     elsewhere = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{TUESDAY}T20:00:00+03:00"}
     await called(node, await node.user(), "/api/v1/bookings", elsewhere)
     page = await open_book(node, open_page, "en")
+    await page.set_viewport_size({"width": width, "height": height})
     await page.locator(".time-starts input").nth(9).click()
     await expect(bar(page)).to_contain_text("17:00–18:00")
     button, notes = bar(page).locator(".main"), bar(page).locator(".book-note")
