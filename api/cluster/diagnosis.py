@@ -11,11 +11,11 @@ from deskraft import operating_system
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.failures import own_failures
 from deskraft.api.cluster.health import INSIDERS, require_local_or_admin
+from deskraft.api.cluster.shifted_bookings import shifted_spaces
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.spaces.closing_days.public_holidays import last_holiday_year
-from deskraft.api.spaces.time_zones import shifted_spaces
 from deskraft.node.delivery.mail.mailboxes import MailGroups
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.delivery.sinks.model import Sink
