@@ -95,6 +95,10 @@ async def test_page_reads_only_its_own_seats_and_only_for_changes_of_its_day(
     page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}")
     company = page.locator(".book-company li")
     await expect(company).to_have_count(1)
+    # The bell reads the inbox a moment after the page has loaded.
+    await page.wait_for_function(
+        "() => performance.getEntriesByType('resource').some(({ name }) => name.includes('/me/inbox'))"
+    )
     urls = [request.url for request in await page.requests()]
     lists = {url.partition("/api/v1/")[2] for url in urls if re.search(r"/spaces(\?|$)", url)}
     assert lists == {"spaces?seats_of=hq"}
