@@ -6,6 +6,7 @@ Import this module only where a bucket is used, because urllib3 comes with the o
 from __future__ import annotations
 
 import socket
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,13 @@ from urllib3.connection import HTTPConnection
 
 BLOCK_BYTES = 16_384  # An upload to S3 is sent in blocks of this size, each with its own timeout.
 RETRY_AFTER_SECONDS = 30.0  # The longest pause before a retry, whatever the storage's `Retry-After` says.
+
+
+def _unsent_limit_option() -> int | None:
+    """Return the number of the socket option `TCP_NOTSENT_LOWAT`, or None if the system lacks it."""
+    if sys.platform == "linux":
+        return 25  # From linux/tcp.h. Some builds of Python, such as conda-forge's, lack the constant.
+    return getattr(socket, "TCP_NOTSENT_LOWAT", None)
 
 
 class _Retry(urllib3.Retry):
@@ -26,9 +34,9 @@ class S3Pool(urllib3.PoolManager):
 
     def __init__(self, silent_seconds: float, retries: int, ca_file: Path | None) -> None:
         socket_options = list(HTTPConnection.default_socket_options)
-        if hasattr(socket, "TCP_NOTSENT_LOWAT"):
+        if option := _unsent_limit_option():
             # The kernel would otherwise queue megabytes, and the time to send them would count as silence.
-            socket_options.append((socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, 8 * BLOCK_BYTES))
+            socket_options.append((socket.IPPROTO_TCP, option, 8 * BLOCK_BYTES))
         super().__init__(
             timeout=silent_seconds,
             retries=_Retry(retries, backoff_factor=0.2, status_forcelist=(500, 502, 503, 504)),

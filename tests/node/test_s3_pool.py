@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
+import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -80,6 +81,8 @@ def storage(monkeypatch: pytest.MonkeyPatch) -> Iterator[Storage]:
 def test_upload_may_last_longer_than_the_timeout(
     storage: Storage, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    if sys.platform == "linux":
+        monkeypatch.delattr(socket, "TCP_NOTSENT_LOWAT", raising=False)  # Some builds of Python lack it.
     monkeypatch.setattr(locations, "SILENT_SECONDS", 1.0)
     storage.seconds_per_read = 0.02  # The upload takes over three seconds.
     content = os.urandom(5 << 20)
