@@ -1,1 +1,0 @@
-"""Backward compatibility with the interfaces and stored data of earlier releases."""

@@ -1,9 +1,0 @@
-"""Deprecated: see `deskraft.client.spaces`."""
-
-from deskraft.client import spaces
-
-from ._lists import with_lists
-
-__all__ = ["Browsing"]
-
-Browsing = with_lists(spaces.Browsing)
