@@ -19,7 +19,7 @@ from typing import TypeVar
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.archive.store import rooms_key
-from deskraft.statemachine.booking import deprecated
+from deskraft.statemachine.booking import policy_replay
 from deskraft.statemachine.booking.approval.held_places import approved_place, nearest_held
 from deskraft.statemachine.booking.assignments import seating
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat, DayGrid
@@ -240,7 +240,7 @@ def check_limits(
         return None
     change = Change(tables, context, actor_id, user_id, policy, want, leaving, pending_items)
     if tables.version < gates.METERED_SCANS:
-        context.work += deprecated.lookup_work(tables, policy, user_id, want)
+        context.work += policy_replay.lookup_work(tables, policy, user_id, want)
     context.work += len(pending_items) // 2
     context.work += (len(change.approved) + len(change.used)) * 2
     for start, end in change.had:

@@ -13,7 +13,7 @@ from msgspec import structs
 from deskraft.statemachine import event_log as feed_module
 from deskraft.statemachine.accounts.users.model import EraseAccount
 from deskraft.statemachine.booking.bookings.model import SeatBooked
-from deskraft.statemachine.delivery.sinks import deprecated, eviction
+from deskraft.statemachine.delivery.sinks import eviction, eviction_replay
 from deskraft.statemachine.delivery.sinks import rules as sinks
 from deskraft.statemachine.delivery.sinks.model import (
     DropLetters,
@@ -193,7 +193,7 @@ def test_the_last_delivered_event_is_not_counted_as_missed(monkeypatch: pytest.M
 def test_outbox_tables_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     """A full retry table refuses the delivery report, a full dead letter table evicts and counts the oldest, and sinks are limited."""
     monkeypatch.setattr(sinks, "MAX_HELD_EVENTS", 2)
-    monkeypatch.setattr(deprecated, "MAX_DEAD_LETTERS", 2)
+    monkeypatch.setattr(eviction_replay, "MAX_DEAD_LETTERS", 2)
     monkeypatch.setattr(eviction, "MAX_DEAD_LETTERS", 2)
     world = with_hook()
     places = booked(world, 3)

@@ -13,7 +13,7 @@ from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Attendance, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.lost_time import Ranges
-from deskraft.statemachine.booking.passes import deprecated, prices, principles
+from deskraft.statemachine.booking.passes import charge_replay, prices, principles
 from deskraft.statemachine.booking.passes.dues import Dues, difference, intersection, union, within
 from deskraft.statemachine.booking.passes.model import Cause, Payment
 from deskraft.statemachine.limits import MAX_CELL
@@ -80,7 +80,7 @@ def _dues_of_move(
         tables, payment, before, want, now_ms, is_replacement=is_replacement
     )
     if tables.version < gates.LOSS_RECORDED:
-        return deprecated.without_past_loss(dues, lost, principles.next_cell(now_ms))
+        return charge_replay.without_past_loss(dues, lost, principles.next_cell(now_ms))
     return principles.lost_time_costs_nothing(dues, lost_time.elapsed(lost, now_ms))
 
 

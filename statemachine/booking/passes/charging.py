@@ -19,7 +19,7 @@ from deskraft.statemachine import gates
 from deskraft.statemachine.booking import cutoff, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Attendance, Booking, BookSeat
-from deskraft.statemachine.booking.passes import bills, deprecated, prices
+from deskraft.statemachine.booking.passes import bills, charge_replay, prices
 from deskraft.statemachine.booking.passes.dues import Dues, amounts, union, within
 from deskraft.statemachine.booking.passes.model import (
     ELSEWHERE_EXPIRY,
@@ -109,9 +109,9 @@ class Payer:
         approved = approved_booking(tables, leaving)
         waits = bool(policies.approval_due_ms(tables, self._actor_id, user_id, want, approved))
         if tables.version < gates.PASS_SETTLEMENT:
-            dues = deprecated.price_of_change(tables, self.tariff, leaving, want, self._context.now_ms)
+            dues = charge_replay.price_of_change(tables, self.tariff, leaving, want, self._context.now_ms)
             fallback = prices.approved_dues(tables, leaving) if waits else ()
-            return deprecated.charge_dues(trial, leaving.id, user_id, dues, fallback)
+            return charge_replay.charge_dues(trial, leaving.id, user_id, dues, fallback)
         bill = bills.after_change(tables, self._context, self._actor_id, leaving, want, waits=waits)
         return settle(trial, *bill)
 
@@ -149,7 +149,7 @@ def _price(tables: Tables, user_id: str, want: BookSeat) -> Dues:
 
 def _pay(transaction: Transaction, booking_id: str, user_id: str, dues: Dues) -> Shortfall | None:
     if transaction.tables.version < gates.PASS_SETTLEMENT:
-        return deprecated.charge_dues(transaction, booking_id, user_id, dues)
+        return charge_replay.charge_dues(transaction, booking_id, user_id, dues)
     return settle(transaction, Payment(booking_id, user_id, dues, approved_dues=(), paid=()))
 
 
@@ -181,7 +181,7 @@ def charge_new(tables: Tables, context: ApplyContext, booking: Booking, want: Bo
     """Charge the passes for a new or restored booking or request. What a cancellation did not refund is not charged again."""
     dues = _price(tables, booking.user_id, want)
     if tables.version < gates.PASS_SETTLEMENT:
-        deprecated.charge_booking(tables, context, booking, dues)
+        charge_replay.charge_booking(tables, context, booking, dues)
     else:
         payment = bills.payment_of(tables, booking)
         charge(tables, context, replace(payment, dues=payment.dues + dues))
@@ -223,7 +223,7 @@ def charge_change(
     `want` is the new seat and time, an earlier end cell, or None to revert to the approved seat and time.
     """
     if tables.version < gates.PASS_SETTLEMENT:
-        deprecated.charge_change(tables, context, before, want, waits=waits)
+        charge_replay.charge_change(tables, context, before, want, waits=waits)
     elif want is None:
         charge(tables, context, *bills.after_decline(bills.payment_of(tables, before)))
     elif before.id in tables.passes.payments or prices.is_required_somewhere(
@@ -237,7 +237,7 @@ def charge_approved(tables: Tables, context: ApplyContext, booking: Booking) -> 
     if (payment := tables.passes.payments.get(booking.id)) is None:
         return
     if tables.version < gates.PASS_SETTLEMENT:
-        deprecated.charge_booking(tables, context, booking, payment.dues)
+        charge_replay.charge_booking(tables, context, booking, payment.dues)
     else:
         charge(tables, context, *bills.after_approval(payment))
 
@@ -254,7 +254,7 @@ def charge_ended(
 ) -> None:
     """Settle the passes for a cancelled, released or declined booking."""
     if tables.version < gates.PASS_SETTLEMENT:
-        deprecated.charge_ended(tables, context, before, ended)
+        charge_replay.charge_ended(tables, context, before, ended)
         return
     bill = bills.after_end(tables, context, before, ended, actor_id, revoked=revoked, attendance=attendance)
     transaction = charge(tables, context, *bill)

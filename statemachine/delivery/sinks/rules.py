@@ -27,7 +27,7 @@ from msgspec import structs
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
-from deskraft.statemachine.delivery.sinks import deprecated
+from deskraft.statemachine.delivery.sinks import eviction_replay
 from deskraft.statemachine.delivery.sinks.eviction import evict_fairly
 from deskraft.statemachine.delivery.sinks.model import (
     CreateWebhook,
@@ -146,7 +146,7 @@ def settle(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
             letter = DeadLetter(sink.id, bury.place, event, bury.attempts, context.now_ms, bury.why)
             tables.outbox.put_dead_letter(letter)
             if tables.version < gates.OUTBOX_SHARES:
-                dropped += deprecated.evict_oldest(tables, sink.id)
+                dropped += eviction_replay.evict_oldest(tables, sink.id)
     # Both sides are equal before version 4, because `evict_oldest` has then left no letter beyond the limit.
     if tables.version >= gates.OUTBOX_SHARES:
         dropped += evict_fairly(tables, context, sink.id)

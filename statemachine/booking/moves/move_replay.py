@@ -20,8 +20,8 @@ from deskraft.statemachine.booking.bookings.placement import (
     validate_placement,
 )
 from deskraft.statemachine.booking.cutoff import check_cancel_policy
-from deskraft.statemachine.booking.deprecated import check_booking_policy, free_places
 from deskraft.statemachine.booking.moves.model import BookingMoved, MoveBooking, at_its_time
+from deskraft.statemachine.booking.policy_replay import check_booking_policy, free_places
 from deskraft.statemachine.booking.waitlist.rules import offer, serve_again
 from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
 from deskraft.statemachine.outcomes import Code, Outcome
