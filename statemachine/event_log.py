@@ -12,6 +12,9 @@ An event's **position** is (index, position): the log entry, and the event withi
 bytes, so nothing is encoded while an entry is applied. Logins and session ids are stripped from stored events. When an account
 is erased, its id is removed from all earlier events (`purge`); the events keep their positions but no longer identify the user.
 
+Each event is linked to the previous event of its recipient (`recipient_of`), so a user's inbox is read without walking other
+users' events. The links are derived, and snapshots do not hold them.
+
 Erasure takes constant time: it is only recorded, and is applied to each event when the event is read or written to a snapshot.
 """
 
@@ -32,6 +35,7 @@ from deskraft.statemachine.accounts.users.model import ERASED, AccountErased
 from deskraft.statemachine.booking.approval.model import BookingDeclined
 from deskraft.statemachine.booking.bookings.model import BookingCancelled
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.rooms.model import AttendeeDeclined
 from deskraft.statemachine.limits import FEED_EVENTS_KEPT
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.store.paged_list import Pages, View
@@ -91,10 +95,25 @@ class _Redactions:
 class EventLog:
     """The bounded window of recent events. Only `apply` appends to it; other code reads it between entries."""
 
-    __slots__ = ("_redactions", "_rows", "erasures", "last", "lost_through")
+    __slots__ = (
+        "_evicted",
+        "_newest",
+        "_previous",
+        "_redactions",
+        "_rows",
+        "erasures",
+        "last",
+        "lost_through",
+    )
 
     def __init__(self) -> None:
         self._rows: Pages[LoggedEvent] = Pages()
+        # An event's number counts the events that this object received before it.
+        self._evicted = 0  # The number of the oldest retained event.
+        self._newest: dict[str, int] = {}  # Maps a recipient to the number of their newest event.
+        self._previous: Pages[int] = (
+            Pages()
+        )  # For each row, the number of its recipient's previous event, or -1.
         self._redactions = _Redactions()
         self.lost_through: EventPosition = BEGINNING
         self.last: EventPosition | None = None  # Position of the newest retained event.
@@ -122,12 +141,27 @@ class EventLog:
     def append(self, *rows: LoggedEvent) -> None:
         """Append one or more events, evicting the oldest events beyond FEED_EVENTS_KEPT."""
         assert rows[0][:2] > (self.last or self.lost_through)
+        newest = self._newest
+        for number, (_, _, event) in enumerate(rows, self._evicted + len(self._rows)):
+            user_id = _RECIPIENT_OF[type(event)](event)
+            self._previous.append(newest.get(user_id, -1))
+            newest[user_id] = number
         self._rows.extend(rows)
         self.last = rows[-1][:2]
         if (excess := len(self._rows) - FEED_EVENTS_KEPT) > 0:
-            self.lost_through = self._rows.slice(excess - 1, 1)[0][:2]
-            self._rows.drop(excess)
-            self._redactions.drop_through(self.lost_through)
+            self._evict(excess)
+
+    def _evict(self, count: int) -> None:
+        rows = self._rows.slice(0, count)
+        for number, (_, _, event) in enumerate(rows, self._evicted):
+            user_id = _RECIPIENT_OF[type(event)](event)
+            if self._newest[user_id] == number:
+                del self._newest[user_id]
+        self._evicted += count
+        self._rows.drop(count)
+        self._previous.drop(count)
+        self.lost_through = rows[-1][:2]
+        self._redactions.drop_through(self.lost_through)
 
     def after(self, place: EventPosition, limit: int) -> list[LoggedEvent]:
         """Return up to `limit` events after a position, oldest first. Check `lost_through` to see whether earlier events were evicted."""
@@ -136,13 +170,18 @@ class EventLog:
         return self._redactions.applied(self._rows.slice(self._count_through(place), limit))
 
     def before(self, place: EventPosition, limit: int) -> list[LoggedEvent]:
-        """Return the last `limit` events before a position, oldest first. They are not redacted: pass them to `naming`."""
+        """Return the last `limit` events before a position, oldest first. They are not redacted."""
         end = self._count_through((place[0], place[1] - 1))
         return self._rows.slice(max(0, end - limit), min(end, limit))
 
-    def naming(self, user_id: str, rows: list[LoggedEvent]) -> list[LoggedEvent]:
-        """Return the rows whose event refers to the user, with redactions applied."""
-        return self._redactions.applied([row for row in rows if user_id in _USERS_OF[type(row[2])](row[2])])
+    def of_recipient(self, user_id: str) -> Iterator[LoggedEvent]:
+        """Yield the events whose recipient is the user, newest first. Entries may be applied between two items."""
+        number = self._newest.get(user_id, -1)
+        while (at := number - self._evicted) >= 0:
+            number = self._previous.slice(at, 1)[0]
+            (row,) = self._redactions.applied(self._rows.slice(at, 1))
+            if recipient_of(row[2]) == user_id:
+                yield row
 
     def count_after(self, place: EventPosition) -> int:
         """Return the number of retained events after a position."""
@@ -227,6 +266,27 @@ def _users_of(kind: type[Event]) -> Callable[[Event], tuple[str, ...]]:
 _USERS_OF: dict[type[Event], Callable[[Event], tuple[str, ...]]] = {
     kind: _users_of(kind) for kind in get_args(Event)
 }
+
+
+def _recipient_getter(kind: type[Event]) -> Callable[[Event], str]:
+    # The `user_id` of a declined invitation is the attendee, but the notice is for the organiser.
+    if "user_id" in kind.__struct_fields__ and kind is not AttendeeDeclined:
+        return attrgetter("user_id")
+    for record in ("booking", "waiter", "assignment"):
+        if record in kind.__struct_fields__:
+            return attrgetter(f"{record}.user_id")
+    return lambda _: ""
+
+
+_RECIPIENT_OF = {kind: _recipient_getter(kind) for kind in get_args(Event)}
+
+
+def recipient_of(event: Event) -> str:
+    """Return the id of the only user whose inbox may show the event, or "".
+
+    That is the event's `user_id`, or else the owner of its booking, waitlist entry or fixed desk.
+    """
+    return _RECIPIENT_OF[type(event)](event)
 
 
 def without_user(event: Event, user_id: str, *, addresses: bool = False) -> Event:

@@ -13,6 +13,7 @@ from deskraft.statemachine import event_log as feed_module
 from deskraft.statemachine.accounts.registration.model import RegisterUser, UserRegistered
 from deskraft.statemachine.booking.bookings.model import BookingCancelled, CancelBooking, SeatBooked
 from deskraft.statemachine.cluster.bootstrap.model import ClusterBorn
+from deskraft.statemachine.delivery.notifications.model import AddressConfirmed
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.snapshot.frames import SnapshotError
@@ -159,3 +160,41 @@ def test_one_log_entry_can_evict_several_pages_of_event_feed(
         feed.extend(index, [(position, event()) for position in range(count)])
         added += [(index, position) for position in range(count)]
         assert [feed.lost_through, *places(feed)] == added[-6:]
+
+
+@pytest.mark.usefixtures("short")
+def test_recipients_events_are_read_newest_first_until_evicted_or_erased() -> None:
+    feed = EventLog()
+    for index, user_id in enumerate(("ann", "bob", "ann", "cyd", "bob", "ann"), 1):
+        feed.append((index, 0, AddressConfirmed(user_id, 0)))
+    assert [row[0] for row in feed.of_recipient("ann")] == [6, 3]
+    assert not list(feed.of_recipient("dan"))
+
+    reading = feed.of_recipient("bob")
+    assert next(reading)[0] == 5
+    feed.append((7, 0, event()))
+    assert not list(reading), "the older event was evicted meanwhile"
+
+    feed.purge("cyd")
+    assert not list(feed.of_recipient("cyd"))
+    feed.append(*((index, 0, event()) for index in range(8, 20)))
+    assert list(feed._newest) == [""], "recipients without events take no memory"
+
+
+def test_reading_a_recipients_events_skips_other_users_events(monkeypatch: pytest.MonkeyPatch) -> None:
+    feed = EventLog()
+    feed.append(
+        *((index, 0, AddressConfirmed("bob" if index % 1_000 else "ann", 0)) for index in range(1, 3_001))
+    )
+    examined = []
+    monkeypatch.setattr(feed_module, "recipient_of", lambda event: examined.append(event) or event.user_id)
+    assert [row[0] for row in feed.of_recipient("ann")] == [3_000, 2_000, 1_000]
+    assert len(examined) == 3
+
+
+def test_restored_feed_finds_a_recipients_events() -> None:
+    world = World()
+    world.booked("b1")
+    events = list(world.state.feed.of_recipient("ann"))
+    assert isinstance(events[0][2], SeatBooked)
+    assert list(restore(world.state.freeze().chunks()).feed.of_recipient("ann")) == events
