@@ -1,0 +1,38 @@
+// Saves only what the user has edited, where the API can only replace a whole record or list. A form that sent back
+// everything it had loaded would undo what a colleague, or another device, has changed since.
+
+import { api } from "./requests.js";
+
+const textOf = (value) => JSON.stringify(value ?? null);
+const isRecord = (value) => value?.constructor === Object;
+const includes = (list, item) => list.some((other) => textOf(other) === textOf(item));
+
+/**
+ * Return `stored` with the changes that lead from `loaded` to `edited`. Records are merged by field, and lists as sets.
+ * Where both sides have changed the same value, `edited` wins.
+ */
+export function merged(loaded, edited, stored) {
+  if (textOf(loaded) === textOf(edited)) return stored;
+  const versions = [loaded, edited, stored];
+  if (versions.every(Array.isArray)) {
+    const own = edited.filter((item) => includes(stored, item) || !includes(loaded, item));
+    const addedByOthers = stored.filter((item) => !includes(loaded, item) && !includes(edited, item));
+    return [...own, ...addedByOthers];
+  }
+  if (!versions.every(isRecord)) return edited;
+  const names = Object.keys({ ...loaded, ...edited, ...stored });
+  const fields = names.map((name) => [name, merged(loaded[name], edited[name], stored[name])]);
+  return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
+}
+
+/** Read what is stored now. A node without a quorum must not answer, because its copy may be old. */
+export const readFresh = (path, query = {}) => api.get(path, query, { refusesStale: true });
+
+/**
+ * Read the record at `path` again, and resolve with the body that applies only the user's edits to it. `loaded` is the
+ * response from which the form was built, `bodyOf` turns a response into a body, and `edits` are the form's fields.
+ */
+export async function rebased(path, loaded, bodyOf, edits) {
+  const before = bodyOf(loaded);
+  return merged(before, { ...before, ...edits }, bodyOf(await readFresh(path)));
+}
