@@ -19,7 +19,6 @@ from deskraft.node.storage.disk_space import DiskSpace
 from deskraft.statemachine.archive.rows import LOST_ROW, decode_facts
 from deskraft.statemachine.archive.sweep import erase_archived
 from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, SEATS, World
 from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
 from scripts.tools.small_limits import limited
@@ -49,7 +48,6 @@ class Member:
 
     def __init__(self, ids: str = "abcdef", **peers: Member) -> None:
         self.world, self.disk, self.now = World(), SimDisk(random.Random(0)), 0.0
-        self.world.do(RaiseVersion(2))
         self.archive = self.world.state.archive
         self.peers = peers
         self.lines: list[str] = []
@@ -248,7 +246,6 @@ def test_erased_user_is_removed_again_from_segment_restored_from_older_copy() ->
 
 
 def give_up(member: Member, segment: int) -> None:
-    member.world.do(RaiseVersion(3))
     renew_admin_session(member.world)
     assert member.world.do(GiveUpSegment(segment), session="s-root").ok
 

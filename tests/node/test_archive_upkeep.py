@@ -20,7 +20,6 @@ from deskraft.node.replica import UnavailableError
 from deskraft.node.sequences import OnThread, Sequence
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.accounts.users.model import EraseAccount
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import State
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, World
 
@@ -35,7 +34,6 @@ def disk(tmp_path: Path) -> Iterator[RealDisk]:
 def state(disk: RealDisk) -> State:
     """Return a state with one archived row each for Ann and Bob. Ann's account was erased after the segment was written."""
     world = World()
-    world.do(RaiseVersion(2))
     world.booked("a", "A1")
     world.booked("b", "A2", user="bob")
     world.now_ms += 9 * DAY_MS
@@ -137,7 +135,6 @@ async def test_background_check_restores_rows_missing_in_both_index_copies(
 
 def test_delayed_older_snapshot_does_not_shorten_the_segment(disk: RealDisk) -> None:
     world = World()
-    world.do(RaiseVersion(2))
     world.booked("a")
     world.booked("b", start=FREE_CELL + 5 * 288, grid=world.grid((FREE_CELL + 5 * 288, 1)))
     keeper = ArchiveKeeper(Mock(), disk, Mock(), lambda: Mock(state=world.state), Mock(), lambda: 0.0)
@@ -183,7 +180,6 @@ async def test_read_ahead_on_damaged_index_caches_only_correct_rows(
 ) -> None:
     monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
     world = World()
-    world.do(RaiseVersion(2))
     world.booked("a", "A1")
     world.booked("b", "A2")
     world.now_ms += 9 * DAY_MS

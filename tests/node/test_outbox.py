@@ -388,7 +388,7 @@ def test_delivery_is_at_least_once_and_ordered_across_leader_changes(data: st.Da
 
 def test_monthly_report_is_triggered_once_month_ends_in_all_time_zones() -> None:
     """The leader triggers the report once, at noon UTC on the first, even across a leader change. Reports need rules version 2."""
-    world = World()
+    world = World(version=1)
     january = month_at(world.now_ms)
     desk = Desk(world)
     for version in (1, 2):

@@ -21,6 +21,7 @@ from deskraft.node.storage.snapshot_files import (
     CorruptSnapshotError,
     SnapshotReceiver,
 )
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.simulator.disk import SimDisk, SimulatedCrashError
 from tests.node.support.storage import (
     IN_FORCE,
@@ -282,8 +283,8 @@ def test_received_snapshot_is_verified_before_publishing(snapshot_bytes: bytes) 
     receiver = SnapshotReceiver(disk, name, len(snapshot_bytes))
     receiver.write(0, snapshot_bytes)
     # The snapshot is intact, but this release does not support its rules version.
-    with pytest.raises(OtherProgramError, match="supports 2 or later"):
-        receiver.publish(range(2, 4))
+    with pytest.raises(OtherProgramError, match=f"supports {VERSION + 1} or later"):
+        receiver.publish(range(VERSION + 1, VERSION + 3))
     assert disk.names() == []
     receiver = SnapshotReceiver(disk, name, len(snapshot_bytes))
     receiver.write(0, snapshot_bytes)

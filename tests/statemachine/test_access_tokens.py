@@ -23,7 +23,6 @@ from deskraft.statemachine.accounts.users.model import (
     SetBlocked,
 )
 from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import SetNotifications
 from deskraft.statemachine.limits import MAX_TOKENS_PER_USER
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, Command
@@ -38,7 +37,6 @@ from tests.statemachine.support.worlds import assert_valid
 @pytest.fixture
 def world() -> World:
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     assert isinstance(make_token(world).result, AccessToken)
     assert [event for _, event in world.applied.events] == [TokenMade("ann", "t1", world.now_ms)]
     return world
@@ -135,7 +133,6 @@ def test_token_use_is_recorded_once_per_day(world: World) -> None:
 
 def test_audit_record_names_the_token_used() -> None:
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     assert make_token(world, "t1", "root").ok
     assert world.do(PutGroup("one", "One", new=True), scope="root", session="t1").ok
     assert world.do(PutGroup("two", "Two", new=True), session="s-root").ok

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts.password_recovery.model import RecoverAdministrator
 from deskraft.statemachine.accounts.users.model import SetBlocked, SetRole
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
 from scripts.tools.model.snapshot_roundtrip import differences
 
 
 def test_operator_code_works_once_for_an_active_administrator() -> None:
     world = World()
-    for version in range(2, 8):
-        assert world.do(RaiseVersion(version)).ok
 
     def recover(made_at_ms: int, user_id: str = "ann", new_hash: str = "hash-new") -> str:
         return world.do(RecoverAdministrator(user_id, made_at_ms, new_hash), scope="reset").code

@@ -25,7 +25,6 @@ from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, CheckI
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.spaces.model import (
@@ -37,7 +36,6 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceRules,
     ZoneRules,
 )
-from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, World
 from tests.search_length import examples
 from tests.statemachine.support.bookings import APPROVAL_MINUTES, decide_request, world_with_approval
@@ -151,7 +149,6 @@ def test_bookings_made_together_in_one_command_also_need_approval() -> None:
 
 def test_zone_and_personal_policy_can_require_approval() -> None:
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     consent = ChangeConsent("", "keep", "")
     revision = world.state.spaces.by_id["hq"].revision
     room = SeatDetails("hq", "A1", "A1", zone="rooms")
@@ -173,12 +170,6 @@ def test_zone_and_personal_policy_can_require_approval() -> None:
 def test_zone_rule_with_neither_groups_nor_approval_is_rejected_as_malformed() -> None:
     world = world_with_approval()
     assert world.set_rules(SpaceRules("hq", zones=(ZoneRules("rooms", ()),))).code == "malformed"
-
-
-def test_approval_requires_rules_version_2() -> None:
-    """Older releases cannot decode approval rules, so the rules cannot be set before version 2."""
-    assert needed(AnswerRequest("b1", approved=True), 1) == 2
-    assert needed(SetLimits("ann", (OwnPolicy("hq", Policy(approval_minutes=60)),), (0, 0)), 1) == 2
 
 
 # --- Expiry, cancellation and check-in ------------------------------------------------------------------------------

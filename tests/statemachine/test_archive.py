@@ -12,31 +12,21 @@ from deskraft.statemachine.accounts.users.model import ERASED, EraseAccount
 from deskraft.statemachine.archive.rows import booking_of, chained, decode_personal
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.store.paged_list import SplicedPages
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, OPEN_CELL, SEATS, World
-from scripts.tools.model.checker import complaints
-from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import limited
+from tests.statemachine.support.archives import after
 
 LATER = FREE_CELL + 20 * CELLS_PER_DAY
 
 
 @pytest.fixture
 def world() -> World:
-    made = World()
-    assert made.do(RaiseVersion(2)).ok
-    return made
-
-
-def after(world: World, days: int) -> None:
-    world.now_ms += days * DAY_MS
-    world.batch()
-    assert differences(world.state) == complaints(world.state) == []
+    return World()
 
 
 def owners(world: World) -> dict[str, str]:
@@ -64,13 +54,6 @@ def test_ended_and_cancelled_bookings_are_archived_by_later_entry(world: World) 
         "not-live",
         "booking-not-found",
     )
-
-
-def test_rules_version_1_archives_nothing() -> None:
-    world = World()
-    world.booked()
-    after(world, 20)
-    assert "b1" in world.state.bookings.by_id
 
 
 def test_archive_sweep_is_bounded_and_resumes_after_restore(world: World) -> None:

@@ -30,7 +30,7 @@ def test_ranges_of_dates_behave_like_sets(steps):
 
 
 def test_effect_of_every_fixed_desk_command_survives_restart():
-    world = FixedDeskOffice().upgrade()
+    world = FixedDeskOffice()
     zones, revisions = (AssignmentZone("hq", UTC),), (world.state.spaces.by_id["hq"].revision,)
     for command, is_held in (
         (ImportAssignments((DESK,), zones, revisions), True),
@@ -45,7 +45,7 @@ def test_effect_of_every_fixed_desk_command_survives_restart():
 
 
 def test_number_of_days_a_fixed_desk_holder_can_release_is_limited():
-    world = FixedDeskOffice().upgrade()
+    world = FixedDeskOffice()
     assert world.assign() == "ok"
     last = DATE + limits.MAX_RELEASED_DAYS - 1
     assert world.admin(ReleaseDays("hq", "f1", DATE, last)).ok
@@ -54,7 +54,7 @@ def test_number_of_days_a_fixed_desk_holder_can_release_is_limited():
 
 def test_oldest_ended_desk_assignment_is_evicted_at_assignment_limit(monkeypatch):
     monkeypatch.setattr(admission, "MAX_ASSIGNMENTS_PER_SPACE", 1)
-    world = FixedDeskOffice().upgrade()
+    world = FixedDeskOffice()
     assert (world.assign(last_day=DATE), world.assign(id="f2", seat_id="A2")) == (
         "ok",
         "too-many-assignments",
@@ -65,7 +65,7 @@ def test_oldest_ended_desk_assignment_is_evicted_at_assignment_limit(monkeypatch
 
 
 def test_assignment_dates_follow_new_time_zone_data():
-    world, midnight = FixedDeskOffice().upgrade(), (TODAY + 1) * 288
+    world, midnight = FixedDeskOffice(), (TODAY + 1) * 288
     assert world.assign(first_day=DATE + 1) == "ok"
     assert not world.holds(midnight - 1)
     assert world.do(NoteZoneData(world.state.spaces.by_id["hq"].timezone, ((0, 12),))).ok
@@ -73,7 +73,7 @@ def test_assignment_dates_follow_new_time_zone_data():
 
 
 def test_retention_period_removes_user_only_from_ended_desk_assignments():
-    world = FixedDeskOffice().upgrade()
+    world = FixedDeskOffice()
     assert (world.assign(last_day=DATE), world.assign(id="f2", seat_id="A2")) == ("ok", "ok")
     world.state.assignments.purge_holders_before("hq", (TODAY + 5) * 288)
     assert [each.id for each in world.state.assignments.of_user("ann")] == ["f2"]

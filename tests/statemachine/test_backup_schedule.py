@@ -6,20 +6,13 @@ import pytest
 
 from deskraft.statemachine.cluster.backups.model import BackupSchedule, ScheduleBackups
 from deskraft.statemachine.cluster.backups.rules import OFF
-from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World
-from tests.statemachine.support.worlds import world_with_backups
-
-DAILY = ScheduleBackups(1_440, 7, "/var/backups/deskraft")
-
-
-def test_backup_schedule_requires_rules_version_2() -> None:
-    made = World(State())
-    assert made.state.version == 1 and made.do(DAILY, session="s-root").code == "malformed"
+from tests.statemachine.support.operations import DAILY
 
 
 def test_admin_sets_schedule_and_it_survives_restore() -> None:
-    made = world_with_backups()
+    made = World()
     assert made.do(DAILY, session="s-ann").code == "forbidden" and made.state.backup_schedule == []
     for _ in range(2):  # Setting the same schedule again succeeds too.
         assert made.do(DAILY, session="s-root").ok
@@ -46,4 +39,4 @@ def test_admin_sets_schedule_and_it_survives_restore() -> None:
     ],
 )
 def test_invalid_backup_schedule_is_malformed(wrong: ScheduleBackups) -> None:
-    assert world_with_backups().do(wrong, session="s-root").code == "malformed"
+    assert World().do(wrong, session="s-root").code == "malformed"

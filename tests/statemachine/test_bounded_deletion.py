@@ -1,12 +1,10 @@
-"""Tests that from version 3 large deletions span several entries, identically on all nodes, while access still ends at once."""
+"""Tests that large deletions span several entries, identically on all nodes, while access still ends at once."""
 
 import random
 
 import pytest
-from msgspec.structs import replace
 
 from deskraft.statemachine import event_log, limits
-from deskraft.statemachine import protocol as c
 from deskraft.statemachine.accounts.sessions.model import CloseSession, RotateSession, Session
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider, RemoveProvider
 from deskraft.statemachine.accounts.users import rules as users
@@ -16,38 +14,13 @@ from deskraft.statemachine.delivery.notifications import rules as notifications
 from deskraft.statemachine.delivery.notifications.model import AnnounceReports
 from deskraft.statemachine.event_log import BEGINNING, EventLog
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.store import discarded, expiry_queue, tables
-from scripts.tools.benchmarks.worst import accounts
+from deskraft.statemachine.store import discarded, expiry_queue
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.benchmarks.worst.accounts import MONTH, PROVIDER
-from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER, Office
-from scripts.tools.benchmarks.worst.sizes import Size
-from scripts.tools.model.builders import DAY_MS, HOUR_MS
+from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER
+from scripts.tools.model.builders import DAY_MS
 from scripts.tools.model.snapshot_roundtrip import differences
-
-
-def crowded(people=60, version=3):
-    office = accounts.fill(Office(Size(8, 100, 20, people, 0.001, 0.02), 4))
-    office.state.version = version
-    return office
-
-
-def send(office, command, by=ADMIN):
-    return office.batch(office.envelope_of(command, by))[0].code
-
-
-def finish(office):
-    """Apply empty entries while work is due, also to a restored copy that must match. Return the number of entries."""
-    state, count = office.state, 0
-    assert differences(state) == []
-    restored = restore(state.freeze().chunks())
-    while state.due_ms is not None and state.due_ms <= office.now_ms:
-        assert restored.due_ms == state.due_ms
-        payload = c.encode_batch(office.now_ms, [])
-        assert restored.apply(state.index + 1, payload) == state.apply(state.index + 1, payload)
-        count += 1
-        assert count < 100
-    assert restored.checksum() == state.checksum()
-    return count
+from tests.statemachine.support.large_offices import crowded, finish, send
 
 
 @pytest.mark.system
@@ -65,24 +38,6 @@ def test_sessions_of_removed_provider_are_invalid_before_deletion():
     assert state.sso.identities == state.sso.sessions == {}
     assert send(office, PutProvider(PROVIDER)) == "ok"
     assert state.session(f"s-{last}", office.now_ms) is None
-
-
-def test_commands_get_busy_error_until_expired_sessions_are_deleted(monkeypatch):
-    monkeypatch.setattr(tables, "EXPIRED_SESSIONS_PER_ENTRY", 30)
-    monkeypatch.setattr(tables, "EXPIRED_KEYS_PER_ENTRY", 2)
-    office = crowded()
-    state, last = office.state, office.people[-1]
-    for person in office.people[
-        :40:2
-    ]:  # Extending a session leaves a stale entry in the expiry queue; a restored state has no such entries.
-        session = state.accounts.sessions[f"s-{person}"]
-        state.accounts.replace_session(replace(session, expires_at_ms=session.expires_at_ms + 5))
-    office.now_ms += 3 * HOUR_MS
-    assert send(office, RotateSession(f"s-{last}", 0, DAY_MS)) == "busy"
-    assert finish(office) > 3
-    assert not state.accounts.tokens
-    assert all(each.expires_at_ms > state.now_ms for each in state.idempotency.outcomes.values())
-    assert send(office, RotateSession(f"s-{last}", 0, DAY_MS)) == "unauthenticated"
 
 
 def test_erased_user_is_removed_from_all_deputy_lists_in_batches(monkeypatch):
@@ -109,7 +64,7 @@ def test_ending_all_sessions_does_not_alter_snapshot_in_progress(monkeypatch):
     assert differences(state) == []
 
 
-@pytest.mark.parametrize(("version", "commands"), [(2, 1), (3, 3)])
+@pytest.mark.parametrize(("version", "commands"), [(2, 1), (VERSION, 3)])
 def test_monthly_reports_are_announced_in_batches_from_rules_version_3(monkeypatch, version, commands):
     monkeypatch.setattr(notifications, "REPORTS_PER_ENTRY", 20)
     office = crowded(version=version)

@@ -11,7 +11,6 @@ from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked,
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import BookSeries
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import (
     ColleagueBooked,
     ConfirmAddress,
@@ -33,7 +32,6 @@ from tests.statemachine.support.worlds import batched_events
 def a_world(**rules: Any) -> World:
     """Create a world in which Ann shows her bookings to everybody and Bob follows Ann."""
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     assert world.set_rules(SpaceRules("hq", **rules)).ok
     assert world.do(ShowTo("everybody"), session="s-ann").ok
     assert world.do(Follow(("ann",)), session="s-bob").ok

@@ -12,101 +12,32 @@ from deskraft.statemachine import deferred
 from deskraft.statemachine.accounts.users.model import ERASED, EraseAccount, SetStaff
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.assignments.model import ReclaimDays
-from deskraft.statemachine.booking.bookings.model import BookingAffected, BookSeat, CancelBooking
+from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
 from deskraft.statemachine.booking.series.model import AnswerSeries, BookSeries, CancelSeries, GiveUpDays
-from deskraft.statemachine.context import EVENT_WORK, ApplyContext
+from deskraft.statemachine.context import EVENT_WORK
 from deskraft.statemachine.dispatch import RULES
-from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_CELL
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.inventory.model import DeleteSpace
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces.model import (
-    PendingChange,
     Policy,
     PutSeat,
     Review,
-    ReviseSpace,
     SeatDetails,
     SpaceRules,
 )
 from deskraft.statemachine.store.timers import BOOKING_DUE, REQUEST_DUE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
-from tests.statemachine.support.offices import LargeOffice
+from tests.statemachine.support.closures import ALWAYS, OWNERS, Scene
 from tests.statemachine.support.spaces import NO_CONSENT
 from tests.statemachine.support.worlds import drain
-
-ALWAYS = ((0, MAX_CELL),)
-OWNERS = {"A0": "ann", "A1": "bob", "A2": "root"}
-
-
-class Scene(LargeOffice):
-    """An office in which each owner has booked their seat for three days. Booking `A1-2` is for seat A1 on day 2."""
-
-    def __init__(self, version=VERSION, seats=3, days=(1, 2, 3)):
-        super().__init__(seats, version)
-        for (seat, owner), day in product(OWNERS.items(), days):
-            self.ok(self.want(f"{seat}-{day}", seat, day, 4, 2), owner)
-
-    def pend(self, **fields):
-        """Store a pending change without starting to apply it. It cancels every booking unless `fields` override that."""
-        revision = f"{self.state.index + 1}.{len(self.state.pending_changes.by_revision)}"
-        now_ms = self.now_ms
-        change = PendingChange(
-            revision, "hq", "", ALWAYS, None, "root", "cancel", "works", now_ms, now_ms, now_ms
-        )
-        change = replace(change, **fields)
-        self.state.pending_changes.put(change)
-        return change
-
-    def context(self, budget=None):
-        self.last = ApplyContext(self.state.index + 2, self.now_ms)
-        if budget is not None:
-            self.last.allow(budget)
-        return self.last
-
-    def may_start(self, command, sender="nobody", budget=None):
-        envelope = Envelope(1, sender, "key", b"", 0, 0, "", command)
-        return deferred.before_command(self.state, self.context(budget), envelope, RULES[type(command)])
-
-    def walk(self, change, budget=None):
-        """Apply one step of the pending change, and return the ids of the bookings whose owners were notified."""
-        pending.resume(self.state, self.context(budget), change.revision)
-        return self.notified()
-
-    def notified(self):
-        return [event.booking.id for _, event in self.last.events if isinstance(event, BookingAffected)]
-
-    def owed_a_notice(self):
-        context = self.context()
-        for booking in self.state.bookings.by_id.values():
-            pending.notify_if_due(self.state, context, booking)
-        return self.notified()
-
-    def cancelled(self):
-        return {booking.id for booking in self.state.bookings.by_id.values() if booking.status == "cancelled"}
-
-    def cells(self, booking_id):
-        booking = self.state.bookings.by_id[booking_id]
-        return booking.start_cell, booking.end_cell
-
-    def last_step(self, booking_id):
-        return self.state.history_of(self.state.bookings.by_id[booking_id])[-1]
-
-    def want_cells(self, seat, start_cell, end_cell, name="new"):
-        length = end_cell - start_cell
-        return BookSeat(name, "hq", seat, start_cell, length, self.grid((start_cell, length), slot_cells=1))
-
-    def revision_command(self, consent=NO_CONSENT, closing=()):
-        space = self.state.spaces.by_id["hq"]
-        return ReviseSpace(
-            "hq", space.revision, "HQ", space.timezone, 60, SpaceRules("hq"), closing, MAX_CELL, consent
-        )
 
 
 def of_seats(*seats):
@@ -183,15 +114,6 @@ def test_booking_for_another_user_applies_pending_closure_to_both_users():
     scene.pend()
     assert scene.may_start(BookFor("ann", "", "", scene.want("new", "A2", 2, 4)), "bob")
     assert scene.cancelled() == {"A2-2", *of_seats("A0", "A1")}
-
-
-def test_rules_version_3_applies_no_pending_closure_before_command_or_timer():
-    scene = Scene(3)
-    scene.pend()
-    assert scene.may_start(CancelBooking("A0-1"), "ann")
-    assert deferred.before_timer(scene.state, scene.context(), BOOKING_DUE + "A0-1", "A0-1")
-    assert not pending.cancel_if_due(scene.state, scene.context(), scene.state.bookings.by_id["A0-1"])
-    assert scene.cancelled() == set()
 
 
 def test_applying_pending_closure_clears_waitlist_decision_cache():

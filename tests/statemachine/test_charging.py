@@ -22,12 +22,12 @@ from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
-from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.statemachine.support.offices import StaffedOffice
 from tests.statemachine.support.passes import Market
+from tests.statemachine.support.worlds import upgraded
 
 STEPS, UPGRADE_AT = 300, 40
 
@@ -37,8 +37,6 @@ class HourlyMarket(Market):
 
     def __init__(self, seed: int) -> None:
         super().__init__(seed)
-        for version in range(4, VERSION + 1):
-            assert self.do(RaiseVersion(version)).ok
         self.units = tuple(UNITS)
 
     def act(self, step):
@@ -65,13 +63,15 @@ def test_random_commands_never_charge_more_passes_than_user_has(kind, seed, monk
         raise AssertionError("a bill was short of passes")
 
     monkeypatch.setattr(charging, "_keep_payment", fail)
-    market, codes = kind(seed), Counter()
+    market, codes = kind(seed, version=3) if kind is Market else kind(seed), Counter()
     chores = *[market.grant] * 3, *[market.pass_time] * 6, market.change_rules, market.take_out_of_service
     for step in range(STEPS):
         if step == UPGRADE_AT and kind is Market:
             assert market.do(RaiseVersion(4)).ok
         if step == 3 * UPGRADE_AT and kind is Market:
             assert market.do(RaiseVersion(5)).ok
+        if step == 5 * UPGRADE_AT:
+            upgraded(market)
         if step % 100 == 99:
             market.change_group()
         elif market.rng.random() < 0.3:
@@ -85,7 +85,6 @@ def test_random_commands_never_charge_more_passes_than_user_has(kind, seed, monk
 
 def test_pass_shortfall_on_cancel_does_not_crash_node(monkeypatch):
     office = StaffedOffice(passes_required=True)
-    assert office.do(RaiseVersion(4)).ok
     grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
     assert office.do(AdjustPasses((grant,)), session="s-root").ok
     office.booked("b1")
@@ -97,7 +96,6 @@ def test_pass_shortfall_on_cancel_does_not_crash_node(monkeypatch):
 
 def test_pass_shortfall_on_new_booking_does_not_crash_node(monkeypatch):
     office = StaffedOffice(passes_required=True)
-    assert office.do(RaiseVersion(4)).ok
     grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
     assert office.do(AdjustPasses((grant,)), session="s-root").ok
     tomorrow = office.booked("b1").start_cell + CELLS_PER_DAY

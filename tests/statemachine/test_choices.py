@@ -23,7 +23,6 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_DEVICES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
@@ -64,7 +63,6 @@ def test_favourites_are_kept_in_their_order() -> None:
 def test_user_chooses_who_sees_their_bookings() -> None:
     """Each visibility change is audited, and erasing the account deletes the setting."""
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     assert not is_shown(world.state, "ann", "bob")
     for shown_to, bob_sees in (("groups", False), ("everybody", True)):
         assert world.do(ShowTo(shown_to), session="s-ann").ok  # type: ignore[arg-type]  # The loop yields only valid literals.
@@ -84,7 +82,6 @@ def test_user_chooses_who_sees_their_bookings() -> None:
 def test_push_devices_are_added_limited_and_removed() -> None:
     """A device over the limit evicts the oldest one, adding a device twice changes nothing, and erasing the account deletes all devices."""
     world = World()
-    assert world.do(RaiseVersion(2)).ok
 
     def device(number: int) -> Device:
         return Device(f"d{number}", f"https://push.example/{number}", "key", "auth", "en", "kid")
@@ -188,22 +185,15 @@ def test_deputy_cannot_book_for_blocked_user_and_erasure_ends_role() -> None:
     assert let(world).ok
     assert let(world, "bob", "ann").ok
     assert world.do(SetBlocked("ann", blocked=True), session="s-root").ok
-    assert book_for(world).code == "person-blocked"
+    assert book_for(world).code == "forbidden"
     assert world.do(EraseAccount("hash-bob"), session="s-bob").ok
     assert not world.state.accounts.choices
     assert not world.state.accounts.represents
     assert_valid(world)
 
 
-def version_4_world() -> World:
-    world = World()
-    for version in (2, 3, 4):
-        assert world.do(RaiseVersion(version)).ok
-    return world
-
-
 def test_user_can_opt_out_of_directory_and_back_in() -> None:
-    world = version_4_world()
+    world = World()
     assert world.do(SetListed(listed=False), session="s-ann").ok
     assert world.state.accounts.choices["ann"].unlisted
     assert world.do(SetListed(listed=True), session="s-ann").ok
@@ -212,7 +202,7 @@ def test_user_can_opt_out_of_directory_and_back_in() -> None:
 
 
 def test_inbox_read_marker_never_decreases_or_passes_log_index() -> None:
-    world = version_4_world()
+    world = World()
     last_index = world.state.index
     for index in (last_index + 100, 1):
         assert world.do(MarkInboxRead(index), session="s-ann").ok

@@ -8,19 +8,13 @@ from deskraft.statemachine.cluster.backups.model import BackupSchedule, SeedBack
 from deskraft.statemachine.cluster.backups.rules import OFF
 from deskraft.statemachine.cluster.flags import PEER_TLS
 from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
-from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World
-from tests.statemachine.support.worlds import world_with_backups
-
-SEED = SeedBackups(BackupSchedule(60, 3, "s3://backups/deskraft"))
-
-
-def test_initial_backup_schedule_and_require_tls_commands_are_malformed_in_rules_version_1() -> None:
-    assert {World(State()).do(each).code for each in (SEED, RequirePeerTls(True))} == {"malformed"}
+from tests.statemachine.support.operations import SEED
 
 
 def test_tls_requirement_is_in_snapshots_and_audit_log() -> None:
-    made = world_with_backups()
+    made = World()
     for required in (False, True, True, False):
         assert made.do(RequirePeerTls(required)).ok
         assert (PEER_TLS in restore(made.state.freeze().chunks()).cluster_flags) is required
@@ -28,7 +22,7 @@ def test_tls_requirement_is_in_snapshots_and_audit_log() -> None:
 
 
 def test_initial_backup_schedule_does_not_override_admin_choice() -> None:
-    made = world_with_backups()
+    made = World()
     assert made.do(SEED).ok and made.state.backup_schedule == [SEED.schedule]
     assert made.do(OFF, session="s-root").ok
     assert made.do(SEED).ok and made.state.backup_schedule == []
@@ -36,4 +30,4 @@ def test_initial_backup_schedule_does_not_override_admin_choice() -> None:
 
 @pytest.mark.parametrize("to", ["s3://", "s3://key:secret@backups/x", "https://example.org/x", "here"])
 def test_backup_location_must_be_absolute_path_or_bucket(to: str) -> None:
-    assert world_with_backups().do(SeedBackups(BackupSchedule(60, 3, to))).code == "malformed"
+    assert World().do(SeedBackups(BackupSchedule(60, 3, to))).code == "malformed"

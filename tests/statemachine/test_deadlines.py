@@ -6,8 +6,8 @@ import pytest
 
 from deskraft.statemachine.booking import deadlines
 from deskraft.statemachine.booking.bookings.history import is_checked_in
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, NOW_CELL, World
 from scripts.tools.simulator.workloads.deadlines import deadline_complaints
 from tests.statemachine.support.bookings import (
@@ -17,21 +17,13 @@ from tests.statemachine.support.bookings import (
     set_grace,
     world_with_approval,
 )
-from tests.statemachine.support.worlds import MINUTE_MS, advance_to, booking_status
+from tests.statemachine.support.worlds import MINUTE_MS, advance_to, booking_status, upgraded
 
 
-def expecting(version: int = 3) -> World:
-    world = World()
-    for each in range(2, version + 1):
-        assert world.do(RaiseVersion(each)).ok
+def expecting(version: int = VERSION) -> World:
+    world = upgraded(World(version=1), version)  # The feed's checker counts the upgrades.
     set_grace(world, 15)
     world.booked(slots=4)
-    return world
-
-
-def asking() -> World:
-    world = world_with_approval()
-    assert world.do(RaiseVersion(3)).ok
     return world
 
 
@@ -40,7 +32,8 @@ def feed_complaints(world: World) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    ("version", "minutes", "expected"), [(3, 16, "released"), (3, 17, "confirmed"), (2, 17, "released")]
+    ("version", "minutes", "expected"),
+    [(VERSION, 16, "released"), (VERSION, 17, "confirmed"), (2, 17, "released")],
 )
 def test_grace_period_restarts_only_if_deadline_is_over_a_minute_late(
     version: int, minutes: int, expected: str
@@ -77,7 +70,7 @@ def test_checker_detects_no_show_release_right_after_cluster_outage(monkeypatch:
 
 
 def test_approval_deadline_missed_during_outage_is_extended_only_once() -> None:
-    world = asking()
+    world = world_with_approval()
     world.booked(start=FREE_CELL + 48)
     advance_to(world, NOW_CELL, 70)
     assert world.state.requests.open["b1"].due_ms == world.now_ms + 60 * MINUTE_MS
@@ -87,7 +80,7 @@ def test_approval_deadline_missed_during_outage_is_extended_only_once() -> None:
 
 
 def test_booking_approved_after_starting_during_outage_needs_check_in() -> None:
-    world = asking()
+    world = world_with_approval()
     set_grace(world, 15)
     world.booked(slots=4)
     advance_to(world, FREE_CELL, 20)
@@ -100,7 +93,7 @@ def test_booking_approved_after_starting_during_outage_needs_check_in() -> None:
 
 
 def test_request_expires_if_booking_ended_during_outage() -> None:
-    world = asking()
+    world = world_with_approval()
     world.booked()
     advance_to(world, FREE_CELL, 60)
     assert booking_status(world) == "declined"

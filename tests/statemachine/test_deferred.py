@@ -54,7 +54,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceRules,
     ZoneRules,
 )
-from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.state import State
 from deskraft.statemachine.store.timers import CHANGE_DUE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model import properties
@@ -62,6 +62,7 @@ from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
 from scripts.tools.model.logs import encoded, logs
 from scripts.tools.model.passes import violations
 from scripts.tools.small_limits import TINY_BUDGET, limited
+from tests.statemachine.support.closures import closed_office
 from tests.statemachine.support.offices import LargeOffice
 from tests.statemachine.support.spaces import NO_CONSENT
 from tests.statemachine.support.worlds import drain
@@ -260,52 +261,6 @@ def test_command_gets_busy_error_until_overdue_booking_deadline_is_processed(com
     history.now_ms += wait_ms
     monkeypatch.setattr("deskraft.statemachine.upkeep.MAX_DUE_PER_ENTRY", 0)
     assert history.do(command, session="s-root").code == "busy"
-
-
-def closed_office(version=VERSION):
-    """Return an office with a pending closure that has not yet cancelled the last booking, `A1-5`. Call under `TINY_BUDGET`."""
-    office = LargeOffice(2, version)
-    for seat in ("A0", "A1"):
-        for day in range(1, 6):
-            office.ok(office.want(f"{seat}-{day}", seat, day, 5, 4), "ann")
-    consent = replace(NO_CONSENT, then="cancel", review=Review(10, "", office.now_ms))
-    space = office.state.spaces.by_id["hq"]
-    office.ok(
-        ReviseSpace(
-            "hq",
-            space.revision,
-            "HQ",
-            space.timezone,
-            60,
-            SpaceRules("hq"),
-            ((0, MAX_CELL),),
-            MAX_CELL,
-            consent,
-        ),
-        "root",
-    )
-    return office
-
-
-def test_closure_begun_in_rules_version_3_cancels_all_bookings_after_upgrade():
-    with limited(TINY_BUDGET):
-        office = closed_office(3)
-        office.state = restore(office.state.freeze().chunks())
-        office.state.version = VERSION
-        move = MoveBooking(office.state.bookings.by_id["A1-5"].revision, office.want("A1-5", "A1", 5, 6, 3))
-        assert not office.do(move, session="s-ann").ok
-        drain(office)
-    assert {booking.status for booking in office.state.bookings.by_id.values()} == {"cancelled"}
-
-
-def test_rules_version_3_closure_does_not_cancel_later_booking():
-    with limited(TINY_BUDGET):
-        office = closed_office(3)
-        office.ok(office.want("new", "A1", 5), "bob")
-        assert office.state.pending_changes.by_revision
-        drain(office)
-    statuses = {booking.id: booking.status for booking in office.state.bookings.by_id.values()}
-    assert (statuses["A1-5"], statuses["new"]) == ("cancelled", "confirmed")
 
 
 def test_pending_closure_with_suspended_timer_does_not_block_commands():

@@ -13,7 +13,6 @@ from deskraft.statemachine.accounts.tokens.model import MakeToken
 from deskraft.statemachine.accounts.users.model import EndSessions, SetBlocked, SetStaff
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, World
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -23,7 +22,6 @@ from scripts.tools.model.snapshot_roundtrip import differences
 def world() -> World:
     """Return a world in which unused accounts expire after 30 days and Ann has logged out."""
     made = World()
-    assert made.do(RaiseVersion(2)).ok
     assert made.do(EndSessions(""), session="s-ann").ok
     set_rule(made, RegistrationRule(lapse_days=30))
     return made
@@ -61,7 +59,6 @@ def test_an_unused_account_is_warned_and_then_erased(world: World) -> None:
 
 
 def test_an_account_is_kept_until_its_passes_have_expired(world: World) -> None:
-    assert world.do(RaiseVersion(3)).ok
     grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1, 1, world.now_ms + 100 * DAY_MS))
     world.do(OpenSession("granting", "root", "hash-root", "", 1))
     assert world.do(AdjustPasses((grant,)), scope="root", session="granting").ok

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.users.model import EndAllSessions
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
 from tests.statemachine.support.accounts import make_token
 from tests.statemachine.support.worlds import assert_valid
@@ -14,7 +13,7 @@ from tests.statemachine.support.worlds import assert_valid
 @pytest.mark.parametrize("tokens", [False, True])
 def test_end_all_sessions_keeps_only_calling_admins_session(tokens: bool) -> None:
     world, command = World(), EndAllSessions(tokens)
-    assert world.do(RaiseVersion(2)).ok and make_token(world, user="root").ok
+    assert make_token(world, user="root").ok
     assert world.do(command, session="s-ann").code == "forbidden"
     assert world.do(command, scope="root", session="t1").code == "forbidden"
     assert world.do(command, session="s-root").ok

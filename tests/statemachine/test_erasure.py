@@ -62,9 +62,7 @@ def world_with_zelda(version: int = VERSION) -> World:
 
     Extend this function when you add a table with personal data.
     """
-    world = World()
-    for number in range(2, version + 1):
-        assert world.do(RaiseVersion(number)).ok
+    world = World(version=version)
     scope = f"login:{MARK}"
     assert world.do(RegisterUser(ID, MARK, MARK, f"{MARK}-hash", display_name=f"{MARK} f"), scope=scope).ok
     _archive_a_series(world)

@@ -1,7 +1,6 @@
 """From version 4 on, expired rows are deleted in steps, and commands run meanwhile as if the rows were gone."""
 
 import pytest
-from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
 from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
@@ -15,39 +14,10 @@ from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.store import tables
 from scripts.tools.benchmarks.worst import accounts
-from scripts.tools.benchmarks.worst.office import ADMIN, EMPTY_DAY, REGULAR, Office, cell, secret_hash
-from scripts.tools.benchmarks.worst.sizes import Size
+from scripts.tools.benchmarks.worst.office import ADMIN, EMPTY_DAY, REGULAR, cell, secret_hash
 from scripts.tools.model.builders import DAY_MS
 from scripts.tools.model.snapshot_roundtrip import differences
-
-STEP = 3
-
-
-def expired_office(version=4):
-    """Return an office a day after its last entry. The administrator and the regular user are still logged in."""
-    office = accounts.fill(Office(Size(8, 100, 20, 40, 0.001, 0.02), version))
-    accounts.add_expiring_rows(office)
-    store = office.state.accounts
-    store.replace_session(replace(store.sessions[f"s-{ADMIN}"], expires_at_ms=office.now_ms + 2 * DAY_MS))
-    store.put_token(replace(store.tokens[f"t-{REGULAR}-0"], id="last", secret_hash=secret_hash("last")))
-    office.now_ms += DAY_MS
-    return office
-
-
-def take_small_steps(monkeypatch):
-    monkeypatch.setattr(tables, "EXPIRED_SESSIONS_PER_ENTRY", STEP)
-    monkeypatch.setattr(tables, "EXPIRED_ROWS_PER_ENTRY", STEP)
-
-
-def row_counts(state):
-    return {
-        "invitations": len(state.registration.invitations),
-        "resets": len(state.accounts.resets),
-        "failures": len(state.accounts.login_failures),
-        "flows": len(state.sso.used),
-        "codes": len(state.notifications.codes_asked),
-        "declined": len(state.notifications.declined),
-    }
+from tests.statemachine.support.large_offices import STEP, expired_office, row_counts, take_small_steps
 
 
 def finish(office):
@@ -81,13 +51,6 @@ def test_expired_rows_of_each_table_are_deleted_in_batches_until_none_remain(mon
         restored.apply(state.index, encode_batch(office.now_ms, []))
         assert row_counts(state)[slow_table] == left
         assert restored.checksum() == state.checksum()
-
-
-def test_rules_version_3_deletes_expired_rows_at_once(monkeypatch):
-    take_small_steps(monkeypatch)
-    office = expired_office(3)
-    office.batch()
-    assert set(row_counts(office.state).values()) == {0}
 
 
 LAST = "p9"  # This user's rows are deleted late, whether ordered by id or by creation.

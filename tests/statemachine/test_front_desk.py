@@ -23,7 +23,6 @@ from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, CheckI
 from deskraft.statemachine.booking.front_desk.model import BookFor, BookingNoted, WriteNote
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaitingEnded
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.event_log import BEGINNING
 from deskraft.statemachine.limits import GUEST_KEPT_MS, MAX_GUEST_CHARS, MAX_NOTE_CHARS
 from deskraft.statemachine.outcomes import Outcome
@@ -281,15 +280,11 @@ def test_staff_booking_counts_against_target_users_limits() -> None:
 
 
 def test_advance_booking_limit_and_minimum_notice_do_not_apply_to_staff() -> None:
-    """The exemption starts with version 2. In version 1 the horizon applies to staff, and notice periods do not exist."""
     world = a_desk()
-    policy(world, horizon_days=1)
     later: dict[str, Any] = {
         "start": FREE_CELL + 2 * CELLS_PER_DAY,
         "grid": world.grid((FREE_CELL + 2 * CELLS_PER_DAY, 8)),
     }
-    assert book_for(world, **later).code == "beyond-horizon"
-    assert world.do(RaiseVersion(2)).ok
     policy(world, horizon_days=1, notice_minutes=180)
     later["grid"] = world.grid((FREE_CELL + 2 * CELLS_PER_DAY, 8))
     assert book_for(world, **later).ok
@@ -302,11 +297,9 @@ def test_advance_booking_limit_and_minimum_notice_do_not_apply_to_staff() -> Non
 
 
 def test_staff_can_edit_note_but_unrelated_user_cannot() -> None:
-    """Editing a note requires version 2. It keeps the guest's name and the time at which the name is deleted."""
+    """Editing a note keeps the guest's name and the time at which the name is deleted."""
     world = a_desk()
     assert book_for(world, guest="Vera").ok
-    assert world.do(WriteNote("b1", "pays in cash"), session="s-bob").code == "malformed", "too early"
-    assert world.do(RaiseVersion(2)).ok
     for session, code in (("s-ann", "booking-not-found"), ("s-bob", "ok")):
         assert world.do(WriteNote("b1", "pays in cash"), session=session).code == code
     assert [type(event) for _, event in world.applied.events] == [BookingNoted]

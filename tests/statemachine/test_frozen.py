@@ -21,7 +21,7 @@ from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.store import frozen_view, paged_list
 from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.pre_images import LivingViews
-from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, TODAY, World, new_space
+from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, TODAY, World, new_space, state_at
 from scripts.tools.model.logs import Batch, encoded, logs
 from tests.search_length import examples
 
@@ -45,7 +45,7 @@ def departures(batches: list[Batch], steps: list[int]) -> list[str]:
 
     Return a message for each view whose bytes differ from a snapshot that was written at once at the same index.
     """
-    state, twin = State(), State()
+    state, twin = state_at(), state_at()
     found: list[str] = []
     views = []
     for index, batch in enumerate(batches, 1):
@@ -90,7 +90,7 @@ def test_concurrent_snapshot_views_are_unaffected_by_later_log_entries(
 @given(logs())
 def test_equal_states_have_equal_bytes(small: None, batches: list[Batch]) -> None:
     """A state built from the whole log serialises to the same bytes as a state restored from a snapshot before each entry."""
-    straight, broken = State(), State()
+    straight, broken = state_at(), state_at()
     for index, batch in enumerate(batches, 1):
         straight.apply(index, encoded(batch))
         broken = restore(broken.freeze().chunks())

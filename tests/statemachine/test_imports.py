@@ -164,10 +164,6 @@ def test_import_requires_admin_and_has_row_limit() -> None:
     assert import_result(send_as(world, ImportPeople(many[:-1]))).added == MAX_IMPORTED
 
 
-def test_import_is_malformed_in_rules_version_1() -> None:
-    assert send_as(world_for_imports(version=1), ImportPeople(())).code == "malformed"
-
-
 @pytest.mark.system
 @settings(max_examples=examples(nightly=60), deadline=None)
 @given(

@@ -12,19 +12,20 @@ from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailTex
 from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy
 from scripts.tools.model.builders import FREE_CELL
 from tests.statemachine.support.spaces import ATTIC, Inventory
+from tests.statemachine.support.worlds import upgraded
 
 
 def test_the_first_space_of_a_new_cluster_can_be_deleted():
-    world = Inventory().upgrade()
+    world = Inventory()
     world.restart()
     assert world.delete("hq") == "ok"
     world.restart()
 
 
 def test_seats_created_under_earlier_rules_version_cannot_be_deleted():
-    world = Inventory()
+    world = Inventory(version=2)
     assert world.book("b1", "A1").ok
-    world.upgrade()
+    upgraded(world)
     assert world.seats(added=["N1"]) == "ok"
     assert world.seat("N2", new=True).ok
     world.restart()
@@ -35,7 +36,7 @@ def test_seats_created_under_earlier_rules_version_cannot_be_deleted():
 
 
 def test_seat_that_was_ever_booked_cannot_be_deleted():
-    world = Inventory().upgrade()
+    world = Inventory()
     assert world.book("b1", "A1").ok
     want = BookSeat("b1", "hq", "A2", FREE_CELL, 1, world.grid())
     assert world.admin(MoveBooking(world.state.bookings.by_id["b1"].revision, want), user="ann").ok
@@ -46,7 +47,7 @@ def test_seat_that_was_ever_booked_cannot_be_deleted():
 
 
 def test_deleting_space_deletes_its_settings():
-    world = Inventory().upgrade()
+    world = Inventory()
     for command in (
         CreateSpace(ATTIC),
         SetCheckIn("attic", 15),
@@ -75,4 +76,4 @@ def test_deleting_space_deletes_its_settings():
     ],
 )
 def test_invalid_seat_change_is_refused(added, deleted, expected):
-    assert expected == Inventory().upgrade().seats(added, deleted)
+    assert expected == Inventory().seats(added, deleted)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts.sso_settings.model import Sealed
 from deskraft.statemachine.cluster.keys import rules as keys
 from deskraft.statemachine.cluster.keys.model import (
     AddDataKey,
@@ -12,24 +11,17 @@ from deskraft.statemachine.cluster.keys.model import (
     RenewSigningKey,
     RewrapDataKey,
     RotateSigningKey,
-    SigningKey,
 )
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_SIGNING_KEYS
 from deskraft.statemachine.protocol import Command
 from scripts.tools.model.builders import World
 from scripts.tools.model.snapshot_roundtrip import differences
-
-A, B, C = (DataKey("storage.1", Sealed((("1", box),), (), b"")) for box in (b"a", b"b", b"c"))
-
-
-def key(name: str) -> SigningKey:
-    return SigningKey(name, "EdDSA", b"box", 1000)
+from tests.statemachine.support.operations import A, B, C, key
 
 
 def after(*commands: Command) -> World:
     world = World()
-    for command in (RaiseVersion(2), *commands):
+    for command in commands:
         assert world.do(command, session="s-root").ok
     assert differences(world.state) == []
     return world
@@ -59,9 +51,3 @@ def test_signing_key_is_renewed_once_and_manual_rotation_overrides() -> None:
 def test_signing_key_ring_evicts_oldest_key_at_limit() -> None:
     names = [f"k{number}" for number in range(MAX_SIGNING_KEYS + 1)]
     assert ring(after(*(RotateSigningKey(key(name), False) for name in names))) == names[1:]
-
-
-def test_key_commands_are_malformed_in_rules_version_1() -> None:
-    world = World()
-    for command in (AddDataKey(A), RotateSigningKey(key("a"), False)):
-        assert world.do(command, session="s-root").code == "malformed"

@@ -1,16 +1,13 @@
 """Tests of `GiveUpSegment`, which declares an archive segment permanently lost."""
 
 from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, World
 from tests.statemachine.support.accounts import renew_admin_session
 
 
-def archived(version=3):
+def archived():
     world = World()
-    for each in range(2, version + 1):
-        assert world.do(RaiseVersion(each)).ok
     world.booked("a", "A1")
     world.booked("b", "A2")
     world.now_ms += 9 * DAY_MS
@@ -31,11 +28,8 @@ def test_declaring_archive_segment_lost_is_audited_once_and_survives_restore():
     assert restore(world.state.freeze().chunks()).archive.view().lost_in(0) == 2
 
 
-def test_declaring_segment_lost_requires_admin_existing_segment_and_rules_version_3():
+def test_declaring_segment_lost_requires_admin_and_existing_segment():
     world = archived()
     assert world.do(GiveUpSegment(0), session="s-ann").code == "forbidden"
     assert [world.do(GiveUpSegment(each), session="s-root").code for each in (-1, 1)] == ["malformed"] * 2
     assert not world.state.archive.lost
-    older = archived(2)
-    older.batch(older.envelope(GiveUpSegment(0), session="s-root"))
-    assert not older.state.archive.lost

@@ -158,8 +158,14 @@ def test_series_booking_and_cancellation_match_model(
         assert do(world, "ann", CancelBooking(f"ann-{week}")) == "ok"
     world.now_ms += passed_weeks * WEEK * CELL_MS
     begun = {week for week in free if (FREE_CELL + week * WEEK) * CELL_MS <= world.now_ms}
+    world.batch()  # The archive takes the bookings that are over.
+    archived = {week for week in free if f"ann-{week}" not in world.state.bookings.by_id}
+    assert archived <= begun | cancelled
     start = "" if first is None else f"ann-{first}"
     code = do(world, "ann", CancelSeries("s", start, "moving away"))
+    if archived == set(free):
+        assert code == "not-live"
+        return
     if first is not None and first not in free:
         assert code == "booking-not-found"
         return
@@ -170,7 +176,7 @@ def test_series_booking_and_cancellation_match_model(
         if each.user_id == "ann" and each.status == "confirmed"
     }
     kept = {week for week in free if week in begun or (first is not None and week < first)}
-    assert left == kept - cancelled
+    assert left == kept - cancelled - archived
 
 
 ADDRESSES = ("", "ann@a.example", "ann@b.example")

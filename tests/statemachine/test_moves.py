@@ -81,7 +81,6 @@ def test_move_to_retired_unknown_or_out_of_service_seat_is_refused() -> None:
         ({"longest_minutes": 60}, "too-long", (HOUR, 2), (0, 3)),
         ({"live_bookings": 1}, "", (HOUR, 2), None),
         ({"daily_bookings": 1}, "too-many-that-day", (HOUR, 2), (-CELLS_PER_DAY, 2)),
-        ({"one_seat_at_a_time": True}, "seated-elsewhere", (0, 1), (-HOUR, 2)),
         ({"gap_minutes": 60}, "too-close", (0, 1), (-HOUR, 2)),
         ({"daily_minutes": 180}, "too-much-that-day", (HOUR, 2), (0, 3)),
     ],
@@ -116,3 +115,14 @@ def test_cancellation_cutoff_applies_to_move_that_frees_time() -> None:
     assert to_seat(world, "A2").ok
     assert to_time(world, FREE_CELL, 2).ok, "longer"
     assert to_time(world, FREE_CELL).code == "too-late-to-cancel", "and shorter again"
+
+
+def test_new_rule_of_one_seat_refuses_only_added_time_in_which_member_has_another_seat() -> None:
+    world = World()
+    start = FREE_CELL + CELLS_PER_DAY
+    booked(world, "b1", "A1", start, 2)
+    booked(world, "b2", "A2", start, 3)
+    revise(world, policy=Policy(one_seat_at_a_time=True))
+    assert to_seat(world, "A4").ok
+    assert to_time(world, start, 3).code == "seated-elsewhere"
+    assert to_time(world, start - HOUR, 2).ok

@@ -8,14 +8,14 @@ from scripts.tools.model.builders import HOUR
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.statemachine.support.bookings import restore_booking
 from tests.statemachine.support.offices import TEN, StaffedOffice
-from tests.statemachine.support.worlds import send_for_code, upgraded
+from tests.statemachine.support.worlds import send_for_code
 
 
 @pytest.mark.parametrize(
     ("command", "status"), [(MarkNoShow("b1"), "released"), (FreeSeat("b1"), "cancelled")]
 )
 def test_ended_booking_gives_its_time_to_the_waitlist_and_cannot_return(command, status):
-    office = upgraded(StaffedOffice())
+    office = StaffedOffice()
     office.booked(slots=3)
     office.wait("w1", office.booking("b2", "A1", TEN + HOUR, 1), "bob")
     assert send_for_code(office, command, "bob") == "booking-not-begun"

@@ -8,7 +8,6 @@ from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
 from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import (
     AnnounceReports,
     BookingReminded,
@@ -75,9 +74,9 @@ def test_only_address_change_requires_new_confirmation() -> None:
     assert world.state.notifications.settings["ann"].confirmed
     assert world.applied.events == [(0, NotificationsSet("ann", False, world.now_ms))]
     world.do(SetNotifications("new@example.org", "en", ALL, 0), session="s-ann")
-    assert not world.state.notifications.settings["ann"].confirmed
-    world.book("b1")
-    assert recipients(world) == []
+    settings = world.state.notifications.settings["ann"]
+    assert (settings.address, settings.next_address) == ("ann@example.org", "new@example.org")
+    assert world.applied.events == [(0, NotificationsSet("ann", True, world.now_ms))]
 
 
 def test_confirmation_codes_per_day_are_limited() -> None:
@@ -209,7 +208,6 @@ JANUARY = 12 * 2027  # The month of the test clock, counted in months since year
 def wants_reports() -> World:
     """Create a world in which Ann and Bob subscribe to monthly reports, but only Ann is staff."""
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     for user in ("ann", "bob"):
         address = f"{user}@example.org"
         assert world.do(SetNotifications(address, "en", (), 0, "", JANUARY), session=f"s-{user}").ok

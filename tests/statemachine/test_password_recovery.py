@@ -18,7 +18,6 @@ from deskraft.statemachine.accounts.users.model import (
     PasswordChanged,
     SetBlocked,
 )
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS, MAX_RESETS_PER_USER, RESET_MS
 from deskraft.statemachine.outcomes import Outcome
@@ -51,7 +50,6 @@ def assert_valid(world: World) -> None:
 def a_world(*, trusted: bool = True) -> World:
     """Create a world in which Ann has a confirmed address and Bob has none."""
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     assert world.do(SetNotifications("ann@example.com", "en", (), 0), session="s-ann").ok
     assert world.do(ConfirmAddress("ann@example.com"), session="s-ann").ok
     if trusted:
@@ -109,12 +107,13 @@ def test_stolen_session_cannot_redirect_reset_link_at_once() -> None:
     """A new address is trusted only after a waiting period, and the previous address is notified of the change."""
     world = a_world()
     assert world.do(SetNotifications("thief@example.com", "en", (), 0), session="s-ann").ok
-    assert AddressReplaced("ann", "ann@example.com", "en", world.now_ms) in [
-        e for _, e in world.applied.events
-    ]
-    assert request(world).ok and not world.state.accounts.resets, "it is not confirmed"
+    assert world.state.notifications.settings["ann"].address == "ann@example.com", (
+        "the new one is not confirmed"
+    )
     assert world.do(ConfirmAddress("thief@example.com"), session="s-ann").ok
-    assert request(world, "r2").ok and not world.state.accounts.resets, "not yet"
+    events = [event for _, event in world.applied.events]
+    assert AddressReplaced("ann", "ann@example.com", "en", world.now_ms) in events
+    assert request(world, "r2").ok and not world.state.accounts.resets, "the waiting period has not passed"
     world.now_ms += ADDRESS_TRUSTED_AFTER_MS
     assert world.do(SetNotifications("thief@example.com", "ru", (), 0), session="s-ann").ok
     assert request(world, "r3").ok and world.state.accounts.resets

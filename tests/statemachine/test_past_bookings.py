@@ -4,19 +4,12 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.statemachine.archive.rows import decode_personal
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import History, ImportBookings, PastBooking
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL
 from tests.statemachine.support.bookings import import_item, import_result, world_for_imports
 from tests.statemachine.support.worlds import assert_valid_and_restorable, send_as
-
-
-def current():
-    world = world_for_imports()
-    assert world.do(RaiseVersion(3)).ok
-    return world
 
 
 def past(number, days_ago, user="root"):
@@ -29,7 +22,7 @@ def history(*bookings, checked_at=0, entropy=b"entropy"):
 
 
 def test_old_imported_bookings_are_archived_in_order_and_count_in_quotas():
-    world = current()
+    world = world_for_imports()
     state = world.state
     assert send_as(world, ImportBookings((import_item(world, "root", 1),))).ok
     events = len(state.feed)
@@ -44,7 +37,7 @@ def test_old_imported_bookings_are_archived_in_order_and_count_in_quotas():
 
 
 def test_import_is_refused_if_another_import_ran_since_its_validation():
-    world = current()
+    world = world_for_imports()
     assert send_as(world, history(past(1, 400))).ok
     assert send_as(world, history(past(2, 400))).code == "rules-changed"
     assert send_as(world, history(past(2, 399), checked_at=1)).ok
@@ -53,7 +46,7 @@ def test_import_is_refused_if_another_import_ran_since_its_validation():
 def test_archive_salts_depend_on_command_entropy():
     salts = set()
     for entropy in (b"one", b"two"):
-        world = current()
+        world = world_for_imports()
         send_as(world, history(past(1, 400), past(2, 399), entropy=entropy))
         salts |= {decode_personal(row.personal).salt for row in world.state.archive.view().pending}
     assert len(salts) == 4
@@ -69,7 +62,7 @@ def test_archive_salts_depend_on_command_entropy():
     ],
 )
 def test_history_import_is_atomic(wrong, code):
-    world = current()
+    world = world_for_imports()
     assert import_result(send_as(world, history(past(1, 400), replace(past(2, 400), **wrong)))).refused == (
         (1, code),
     )
@@ -88,7 +81,7 @@ def test_history_import_is_atomic(wrong, code):
     ],
 )
 def test_invalid_past_booking_is_malformed(wrong):
-    assert send_as(current(), history(replace(past(1, 400), **wrong))).code == "malformed"
+    assert send_as(world_for_imports(), history(replace(past(1, 400), **wrong))).code == "malformed"
 
 
 def test_history_import_requires_rules_version_3():

@@ -9,7 +9,6 @@ from deskraft.statemachine.accounts.personal_invitations.model import (
     InvitePeople,
     PersonalLink,
 )
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import DAY_MS, World
@@ -20,8 +19,6 @@ from tests.statemachine.support.worlds import assert_valid
 @pytest.fixture
 def world() -> World:
     world = World()
-    for version in (2, 3, 4):
-        assert world.do(RaiseVersion(version)).ok
     people = (NewPerson("kim", "kim", "kim", address="kim@example.org"),)
     assert world.do(ImportPeople(people), session="s-root").ok
     return world

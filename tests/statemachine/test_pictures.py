@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES, MAX_UNUSED_PICTURE_PARTS, UNUSED_PICTURE_PART_MS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.snapshot.frames import MAX_BODY_BYTES
@@ -18,20 +17,12 @@ from deskraft.statemachine.spaces.pictures.model import (
     RemovePicture,
     part_id,
 )
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent, PutSeat, SeatDetails
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import NOW_MS
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.statemachine.support.spaces import Premises
 
 PICTURE = PutPicture("hq", "2", "image/png", 800, 600, 16, b"a picture")
-
-
-def upgraded() -> Premises:
-    world = Premises()
-    assert world.do(RaiseVersion(2)).ok
-    return world
 
 
 def put(world: Premises, user: str = "root", **change: Any) -> Outcome:
@@ -40,7 +31,7 @@ def put(world: Premises, user: str = "root", **change: Any) -> Outcome:
 
 
 def test_only_admin_can_set_and_remove_floor_pictures() -> None:
-    world = upgraded()
+    world = Premises()
     assert put(world, "ann").code == "forbidden"
     made = put(world)
     assert made.ok and made.result is None, "the picture is not kept once more, for a retry"
@@ -69,12 +60,12 @@ def test_only_admin_can_set_and_remove_floor_pictures() -> None:
     [{"width": 0}, {"height": 5_000}, {"units": 0}, {"content": b""}, {"content": bytes(MAX_PICTURE_BYTES + 1)}, {"floor": "x" * 600}],
 )  # fmt: skip
 def test_invalid_picture_is_malformed(change: dict[str, Any]) -> None:
-    assert put(upgraded(), **change).code == "malformed"
+    assert put(Premises(), **change).code == "malformed"
 
 
 def test_number_of_pictures_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pictures, "MAX_PICTURES", 1)
-    world = upgraded()
+    world = Premises()
     assert put(world, space_id="none").code == "unknown-space"
     assert put(world).ok
     assert put(world, floor="3").code == "too-many-pictures"
@@ -83,7 +74,7 @@ def test_number_of_pictures_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_snapshot_stores_each_picture_in_own_frame() -> None:
     """Together the pictures exceed the maximum size of a frame."""
-    world = upgraded()
+    world = Premises()
     count = MAX_BODY_BYTES // MAX_PICTURE_BYTES + 1
     for number in range(count):
         assert put(world, floor=str(number), content=bytes([number]) * MAX_PICTURE_BYTES).ok
@@ -92,21 +83,20 @@ def test_snapshot_stores_each_picture_in_own_frame() -> None:
 
 
 def test_seat_rotation_and_floor_are_validated() -> None:
-    world = upgraded()
+    world = Premises()
     assert world.seat(floor="2", turn=359).ok
     for wrong in ({"turn": 360}, {"turn": -1}, {"floor": "x" * 600}):
         assert world.seat(**wrong).code == "malformed"
 
 
 def test_seat_position_may_be_zero_but_not_negative() -> None:
-    world = upgraded()
+    world = Premises()
     assert world.seat(x=0, y=0).ok
     assert world.seat(x=-1).code == "malformed"
 
 
 def with_parts(*chunks: bytes) -> Premises:
-    world = upgraded()
-    assert world.do(RaiseVersion(3)).ok
+    world = Premises()
     for chunk in chunks:
         assert world.do(AddPicturePart(chunk), session="s-root").ok
     return world
@@ -154,10 +144,6 @@ def test_total_size_of_pictures_is_limited(monkeypatch: pytest.MonkeyPatch) -> N
     assert put(world, content=b"", parts=parts).ok, "the image that is replaced does not count"
 
 
-def test_chunked_picture_uploads_and_seat_sizes_require_rules_version_3() -> None:
-    world = upgraded()
-    assert world.do(AddPicturePart(b"a"), session="s-root").code == "malformed"
-    sized = PutSeat("1.0", False, SeatDetails("hq", "A1", "A1", width=100), ChangeConsent("", "keep", ""))
-    assert needed(sized, 2) == 3
+def test_seat_may_have_a_size_but_no_negative_offset() -> None:
     assert with_parts().seat(width=100, height=50, offset_x=1).ok
     assert with_parts().seat(offset_y=-1).code == "malformed"

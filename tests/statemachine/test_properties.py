@@ -9,9 +9,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from deskraft.statemachine.state import State, restore
-from deskraft.statemachine.versions import VERSION
+from deskraft.statemachine.state import restore
 from scripts.tools.model import properties
+from scripts.tools.model.builders import state_at
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.logs import Batch, encoded, logs
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -50,20 +50,15 @@ def test_random_log_passes_all_property_checks(batches: list[Batch]) -> None:
 @settings(QUICK, max_examples=examples(nightly=40))
 @given(logs(restores=True))
 def test_random_log_with_restores_matches_the_model_and_survives_snapshots(batches: list[Batch]) -> None:
-    def newest() -> State:
-        state = State()
-        state.version = VERSION
-        return state
-
-    assert properties.departures(batches, newest) == []
-    assert properties.partings(batches, newest) == []
+    assert properties.departures(batches) == []
+    assert properties.partings(batches) == []
 
 
 @pytest.mark.system
 @QUICK
 @given(logs(), st.data())
 def test_apply_is_deterministic_through_snapshots(batches: list[Batch], data: st.DataObject) -> None:
-    straight, broken = State(), State()
+    straight, broken = state_at(), state_at()
     for index, batch in enumerate(batches, 1):
         one = straight.apply(index, encoded(batch))
         if data.draw(st.booleans(), "restored before"):

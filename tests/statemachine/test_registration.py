@@ -17,7 +17,6 @@ from deskraft.statemachine.accounts.registration.model import (
     WithdrawInvitation,
 )
 from deskraft.statemachine.accounts.users.model import Role, SetBlocked, SetRole, User
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
 from deskraft.statemachine.delivery.address_consent.rules import mailbox_of
 from deskraft.statemachine.limits import ASKED_INVITATION_MS, MAX_CODES_PER_ADDRESS
@@ -33,7 +32,6 @@ DAY_MS = 24 * 3_600_000
 
 def a_world(registration: Registration = "invitation", *domains: str, by_mail: bool = False) -> World:
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     rule = RegistrationRule(registration, domains, by_mail)
     assert world.do(SetRegistration(rule), session="s-root").ok
     return world
@@ -64,7 +62,6 @@ def request(world: World, address: str, name: str = "a1") -> Outcome:
 
 def test_registration_is_open_until_admin_closes_it() -> None:
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     assert register(world, "carl").ok
     rule = RegistrationRule("closed")
     assert world.do(SetRegistration(rule), session="s-ann").code == "forbidden"

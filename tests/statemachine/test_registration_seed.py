@@ -8,22 +8,15 @@ from deskraft.statemachine.accounts.registration.model import (
     SetRegistration,
 )
 from deskraft.statemachine.cluster.flags import REGISTRATION_SEEDED
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World
+from tests.statemachine.support.worlds import upgraded
 
 SEED = SeedRegistration(RegistrationRule("invitation"))
 
 
-def world_at(version: int) -> World:
-    world = World()
-    for each in range(2, version + 1):
-        assert world.do(RaiseVersion(each)).ok
-    return world
-
-
 def test_initial_registration_rule_is_applied_once() -> None:
-    world = world_at(3)
+    world = World()
     assert world.do(SeedRegistration(RegistrationRule("domain"))).code == "malformed"
     assert world.do(SEED).ok and world.state.registration.rule == SEED.rule
     assert REGISTRATION_SEEDED in restore(world.state.freeze().chunks()).cluster_flags
@@ -32,8 +25,8 @@ def test_initial_registration_rule_is_applied_once() -> None:
 
 
 def test_initial_registration_rule_requires_rules_version_3_and_keeps_admin_choice() -> None:
-    world = world_at(2)
+    world = World(version=2)
     assert world.do(SEED).code == "malformed"
     assert world.do(SetRegistration(RegistrationRule("closed")), session="s-root").ok
-    assert world.do(RaiseVersion(3)).ok
+    upgraded(world)
     assert world.do(SEED).ok and world.state.registration.rule.registration == "closed"

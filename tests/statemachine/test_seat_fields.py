@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted, WaitlistEntry
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_NOTE_CHARS, MAX_SEAT_FIELDS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue, SeatField, meets
@@ -20,18 +19,12 @@ from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.search_length import examples
-from tests.statemachine.support.spaces import Premises
-
-STANDING = SeatField("standing", "Standing desk", "flag")
-SCREEN = SeatField("screen", "Screen", "number", "inches")
-SIDE = SeatField("side", "Side", "choice", options=("north", "south"))
-FIELDS = (STANDING, SCREEN, SIDE)
+from tests.statemachine.support.spaces import FIELDS, SCREEN, STANDING, Premises
 
 
 def described(*fields: SeatField) -> Premises:
     """Create a world whose space has the given custom fields, or `FIELDS` by default."""
     world = Premises()
-    assert world.do(RaiseVersion(2)).ok
     assert world.revise(seat_fields=fields or FIELDS).ok
     return world
 
@@ -110,12 +103,6 @@ def test_choice_option_may_be_one_letter_but_not_empty() -> None:
     world = described(SeatField("size", "Size", "choice", options=("S", "L")))
     assert world.seat(values=has(size="L")).ok
     assert world.revise(seat_fields=(SeatField("size", "Size", "choice", options=("",)),)).code == "malformed"
-
-
-def test_custom_fields_are_dropped_in_rules_version_1() -> None:
-    world = Premises()
-    assert world.revise(seat_fields=FIELDS).ok, "it is written as the first version has it: without them"
-    assert not world.state.spaces.rules["hq"].seat_fields
 
 
 def test_waitlist_entry_with_custom_field_filter_gets_matching_seat() -> None:

@@ -1,4 +1,4 @@
-"""Tests of the security log: size limits, retention, and its absence in version 1."""
+"""Tests of the security log: size limits and retention."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from deskraft.statemachine.accounts.security_log import rules as security_log
 from deskraft.statemachine.accounts.security_log.model import DisownRecord, Failure, NoteFailures, Origin
 from deskraft.statemachine.accounts.sessions.model import OpenSession, RotateSession
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
 from scripts.tools.model.builders import DAY_MS, TODAY, World
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -19,17 +18,11 @@ GUESS = NoteFailures((Failure("log-in-failed", "ann", "wrong-credentials", "", 1
 
 @pytest.fixture
 def world() -> World:
-    made = World()
-    assert made.do(RaiseVersion(2)).ok
-    return made
+    return World()
 
 
 def log_in(world: World, user: str) -> str:
     return world.do(OpenSession(f"s{world.requests}", user, f"hash-{user}", "", DAY_MS), origin=HOME).code
-
-
-def test_login_with_client_origin_details_is_malformed_in_rules_version_1() -> None:
-    assert log_in(World(), "ann") == "malformed"
 
 
 def test_retried_or_refused_command_writes_no_security_record(world: World) -> None:

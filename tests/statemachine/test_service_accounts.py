@@ -14,7 +14,6 @@ from deskraft.statemachine.accounts.sso import model as sso
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.accounts.tokens.model import MakeToken, RevokeToken
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, ResetPassword, SetBlocked, SetRole
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.statemachine.support.accounts import CORP
@@ -27,7 +26,7 @@ TOKEN = MakeToken("t1", "Sync", bytes(32), ("admin:people",), 10**9, (), "bot")
 @pytest.fixture
 def world() -> World:
     world = World()
-    for command in (RaiseVersion(2), BOT, TOKEN):
+    for command in (BOT, TOKEN):
         assert world.do(command, session="s-root").ok
     return world
 

@@ -39,17 +39,19 @@ from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, MONTH_MS, World
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import limited
 from tests.statemachine.support.accounts import CORP, SEALED, make_token
 from tests.statemachine.support.bookings import join_waitlist
-from tests.statemachine.support.meetings import ONLY_VERA, WITH_SHARES, MeetingOffice
+from tests.statemachine.support.meetings import ONLY_VERA, MeetingOffice
 from tests.statemachine.support.outbox import HOOK, settle, sink_of
 from tests.statemachine.support.passes import TEAM, world_with_passes
 from tests.statemachine.support.spaces import change_group
+from tests.statemachine.support.worlds import upgraded
 
-BOTH_VERSIONS = pytest.mark.parametrize(("version", "fair"), [(3, False), (WITH_SHARES, True)])
+BOTH_VERSIONS = pytest.mark.parametrize(("version", "fair"), [(3, False), (VERSION, True)])
 
 
 def small(**sizes: int) -> AbstractContextManager[None]:
@@ -104,7 +106,7 @@ def test_blocking_organiser_frees_meeting_capacity_they_used(sizes: dict[str, in
     office = MeetingOffice(3)
     with small(**sizes):
         assert office.fill("eve") == max(sizes.values()), "version 3 has no shares"
-        office.state.version = WITH_SHARES
+        upgraded(office)
         assert office.fill("ann") == 0
         office.block("eve")
         assert office.fill("ann") == 4
@@ -206,8 +208,7 @@ def test_dead_letters_of_one_account_evict_only_its_own(version: int, fair: bool
 def test_ledger_lines_of_one_account_do_not_evict_other_lines(
     limit: str, payer: AccountKey, version: int, fair: bool
 ) -> None:
-    world = world_with_passes()
-    world.state.version = version
+    world = world_with_passes(version)
     assert change_group(world, "ann bob").ok
     grants = tuple(Adjustment("grant", key, Lot(5)) for key in dict.fromkeys((TEAM, payer)))
     assert world.do(AdjustPasses(grants), session="s-root").ok
@@ -251,9 +252,9 @@ def test_sign_up_invitations_are_limited_per_client_network() -> None:
     assert office.do(SetRegistration(RegistrationRule(by_mail=True)), session="s-root").ok
     for number, network in enumerate(["greedy"] * 60 + ["other"]):
         name = f"user{number}"
-        assert office.do(
-            AskToRegister(name, sha256(name.encode()).digest(), f"{name}@example.org", "en", network)
-        ).ok
+        command = AskToRegister(name, sha256(name.encode()).digest(), f"{name}@example.org", "en", network)
+        with small(MAX_CODES_PER_OFFICE=50):
+            assert office.do(command).ok
     assert list(office.state.registration.invitations) == [f"user{number}" for number in (*range(50), 60)]
 
 

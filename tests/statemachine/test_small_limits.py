@@ -8,9 +8,8 @@ from hypothesis import strategies as st
 
 from deskraft.statemachine import limits
 from deskraft.statemachine import upkeep as timers
-from deskraft.statemachine.state import State
 from scripts.tools.model import properties
-from scripts.tools.model.builders import World
+from scripts.tools.model.builders import World, state_at
 from scripts.tools.model.logs import Batch, encoded, logs
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import CHUNKS, SIZES, limited
@@ -58,7 +57,7 @@ def test_state_stays_consistent_with_several_tiny_limits(batches: list[Batch], s
 def _check(sizes: dict[str, int], batches: list[Batch]) -> None:
     with limited(sizes):
         assert properties.partings(batches) == []
-        state = State()
+        state = state_at()
         for index, batch in enumerate(batches, 1):
             state.apply(index, encoded(batch))
         assert differences(state) == []

@@ -14,7 +14,6 @@ from deskraft.statemachine.booking.bookings.model import (
     CancelBooking,
 )
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.snapshot.codec import SnapshotError
@@ -329,8 +328,6 @@ def test_retiring_space_does_not_affect_other_space() -> None:
 
 
 def test_time_zone_change_records_new_offsets(world: Premises) -> None:
-    for version in (2, 3, 4):
-        assert world.do(RaiseVersion(version)).ok
     utc, tokyo = ((0, 0),), ((0, 9 * HOUR),)
     assert world.revise(timezone="Asia/Tokyo", offsets=(utc, tokyo)).ok
     assert [data.offsets for data in world.state.zone_data["Asia/Tokyo"]] == [tokyo]

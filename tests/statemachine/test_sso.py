@@ -22,7 +22,6 @@ from deskraft.statemachine.accounts.sso_settings.model import (
 )
 from deskraft.statemachine.accounts.users.model import EraseAccount, ResetPassword, SetBlocked, SetRole
 from deskraft.statemachine.accounts.users.rules import is_active_administrator
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import SnapshotError, restore
 from deskraft.statemachine.versions import needed
@@ -66,7 +65,6 @@ def test_random_sso_commands_keep_invariants(monkeypatch: pytest.MonkeyPatch) ->
     for seed in range(20):
         world, rng = World(), Random(seed)
         state = world.state
-        assert world.do(RaiseVersion(2)).ok
         for step in range(150):
             command = any_command(world, rng, f"n{step}")
             assert needed(command, 1) == (2 if isinstance(command, SsoCommand | SsoSettingsCommand) else 1)
@@ -89,7 +87,6 @@ def test_random_sso_commands_keep_invariants(monkeypatch: pytest.MonkeyPatch) ->
 def test_removed_sso_provider_is_not_recreated_from_configuration() -> None:
     world = World()
     for command in (
-        RaiseVersion(2),
         SeedProviders((CORP,)),
         RemoveProvider("a"),
         SeedProviders((CORP,)),
@@ -101,7 +98,6 @@ def test_removed_sso_provider_is_not_recreated_from_configuration() -> None:
 def test_snapshot_with_orphaned_provider_session_is_rejected() -> None:
     world = World()
     claims = sso.Claims("a", CORP.issuer, "carl", "1", "carl", "carl", "carl@example.org", ("staff",))
-    assert world.do(RaiseVersion(2)).ok
     assert world.do(SeedProviders((CORP,))).ok
     assert world.do(sso.ProviderLogIn("flow", claims, "carl", "s-carl", 10**7)).ok
     (origin,) = world.state.sso.sessions.values()

@@ -24,7 +24,7 @@ from scripts.tools.model.snapshot_roundtrip import differences
 from tests.statemachine.support.bookings import restore_booking
 from tests.statemachine.support.offices import TEN, StaffedOffice
 from tests.statemachine.support.passes import Market
-from tests.statemachine.support.worlds import send_for_code, upgraded
+from tests.statemachine.support.worlds import send_for_code
 
 LATER = TEN + 2 * CELLS_PER_DAY
 ANNS_DAYS = AccountKey("ann", "", "day")
@@ -52,7 +52,7 @@ def holdings(office):
 
 @pytest.mark.parametrize("name", Policy.__struct_fields__)
 def test_bookings_return_under_the_strictest_value_of_every_policy(name):
-    office = upgraded(StaffedOffice())
+    office = StaffedOffice()
     office.booked("b1", "A1", LATER)
     office.booked("b2", "A2", LATER)
     is_switch = isinstance(getattr(Policy(), name), bool)
@@ -123,7 +123,7 @@ class StrictMarket(Market):
 def test_cancelling_and_undoing_changes_nothing_after_random_commands(seeds):
     reached = Counter()
     for seed in seeds:
-        market = upgraded(StrictMarket(seed))
+        market = StrictMarket(seed)
         changes = market.tighten, market.grant, market.grant, market.pass_time, market.pass_time
         rare_changes = market.take_out_of_service, market.change_group
         for step in range(120):
@@ -149,7 +149,7 @@ def test_cancelling_and_undoing_changes_nothing_after_random_commands(seeds):
     ],
 )
 def test_limit_that_was_used_since_prevents_the_undo_of_either_booking(limits, code):
-    office = upgraded(StaffedOffice(**limits))
+    office = StaffedOffice(**limits)
     office.booked("b1", "A1")
     assert office.cancel("b1").ok
     office.booked("b2", "A2")
@@ -161,7 +161,7 @@ def test_limit_that_was_used_since_prevents_the_undo_of_either_booking(limits, c
 
 
 def test_exception_survives_a_booking_on_another_day_but_not_its_move_to_that_day():
-    office = upgraded(StaffedOffice(daily_minutes=60))
+    office = StaffedOffice(daily_minutes=60)
     book_as_exception(office, "long", "A2", LATER, 3)
     assert office.cancel("long").ok
     office.booked("b1")
@@ -182,7 +182,7 @@ def test_exception_survives_a_booking_on_another_day_but_not_its_move_to_that_da
     ],
 )
 def test_change_since_the_cancellation_prevents_the_undo(change, code):
-    office = upgraded(StaffedOffice())
+    office = StaffedOffice()
     send_for_code(office, PutGroup("team", "Team", new=True))
     send_for_code(office, ChangeGroup("team", ("ann",), ()))
     put_room(office)
@@ -200,7 +200,7 @@ def put_room(office, *outages):
 
 
 def test_undo_gives_no_new_check_in_deadline():
-    office = upgraded(StaffedOffice(grace=15))
+    office = StaffedOffice(grace=15)
     office.booked()
     office.now_ms = TEN * CELL_MS + 14 * 60_000
     assert office.cancel("b1").ok
@@ -209,7 +209,7 @@ def test_undo_gives_no_new_check_in_deadline():
 
 
 def test_pass_that_expired_with_its_refund_pays_again():
-    office = upgraded(StaffedOffice(passes_required=True))
+    office = StaffedOffice(passes_required=True)
     grant(office, Lot(1, 740_000, office.now_ms + 60_000))
     office.booked(start=LATER)
     before = holdings(office)
@@ -221,7 +221,7 @@ def test_pass_that_expired_with_its_refund_pays_again():
 
 @pytest.mark.parametrize("cancelled", [("b2",), ("b2", "b1"), ("b1", "b2")])
 def test_prepaid_day_that_two_bookings_share_is_not_doubled(cancelled):
-    office = upgraded(StaffedOffice(passes_required=True))
+    office = StaffedOffice(passes_required=True)
     rows = (
         BookFor("ann", "", "", office.booking("b1", "A1")),
         BookFor("ann", "", "", office.booking("b2", "A2")),
@@ -235,7 +235,7 @@ def test_prepaid_day_that_two_bookings_share_is_not_doubled(cancelled):
 
 
 def test_restored_day_of_a_deleted_group_and_a_prepaid_booking_charge_nobody():
-    office = upgraded(StaffedOffice(passes_required=True))
+    office = StaffedOffice(passes_required=True)
     send_for_code(office, PutGroup("team", "Team", new=True))
     send_for_code(office, ChangeGroup("team", ("ann",), ()))
     send_for_code(office, AdjustPasses((Adjustment("grant", AccountKey("", "team", "day"), Lot(1)),)))
@@ -258,7 +258,7 @@ def test_restored_day_of_a_deleted_group_and_a_prepaid_booking_charge_nobody():
 
 def test_many_cancellations_evict_only_their_users_own_records(monkeypatch):
     monkeypatch.setattr(store, "MAX_UNDO_RECORDS", 40)
-    office = upgraded(StaffedOffice())
+    office = StaffedOffice()
     for number, user in enumerate(["bob", *["ann"] * 50]):
         assert send_for_code(office, office.booking(f"b{number}"), user) == "ok"
         assert send_for_code(office, CancelBooking(f"b{number}"), user) == "ok"

@@ -20,8 +20,8 @@ from deskraft.statemachine.accounts.sessions.model import (
 )
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.cluster.bootstrap.model import BirthCluster, ClusterBorn
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat, SpaceCreated
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import (
     DAY_MS,
     HOUR_MS,
@@ -164,11 +164,9 @@ def test_login_can_replace_password_hash() -> None:
     assert world.do(OpenSession("s2", "ann", "hash-ann", "", HOUR_MS)).code == "credentials-changed"
 
 
-@pytest.mark.parametrize(("version", "name"), [(3, ""), (4, "Ann Lee")])
+@pytest.mark.parametrize(("version", "name"), [(3, ""), (VERSION, "Ann Lee")])
 def test_password_rehash_keeps_display_name_from_rules_version_4(version: int, name: str) -> None:
-    world = World()
-    for next_version in range(2, version + 1):
-        assert world.do(RaiseVersion(next_version)).ok
+    world = World(version=version)
     assert world.do(SetDisplayName("ann", "Ann Lee"), session="s-ann").ok
     assert world.do(OpenSession("s1", "ann", "hash-ann", "newer", HOUR_MS)).ok
     assert world.state.accounts.users["ann"].display_name == name

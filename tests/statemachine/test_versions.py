@@ -54,7 +54,7 @@ def test_old_release_stops_at_log_entry_that_upgrades_to_unsupported_rules_versi
     with pytest.raises(UnknownVersionError, match="runs version 2"):
         restore(new.state.freeze().chunks(), OLD)
     with pytest.raises(UnknownVersionError, match="has version 1, and this release supports 2 or later"):
-        restore(World().state.freeze().chunks(), range(2, 4))
+        restore(World(version=1).state.freeze().chunks(), range(2, 4))
 
 
 def test_admin_can_pause_and_resume_rules_version_upgrades() -> None:

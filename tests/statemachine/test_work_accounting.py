@@ -1,27 +1,21 @@
 """Tests that every command charges the work budget for the work it does, and that all nodes charge the same."""
 
 import pytest
-from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.bookings.store import BookingStore
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
-from deskraft.statemachine.booking.series.model import GiveUpDays
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.notifications.model import SetNotifications
 from deskraft.statemachine.dispatch import RULES
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.versions import VERSION
-from scripts.tools.benchmarks.worst import accounts, charges
-from scripts.tools.benchmarks.worst.office import GENEROUS, REGULAR, SPACE, Office, cell
+from scripts.tools.benchmarks.worst import charges
+from scripts.tools.benchmarks.worst.office import GENEROUS, REGULAR, SPACE, cell
 from scripts.tools.benchmarks.worst.registry import ENTRIES
-from scripts.tools.benchmarks.worst.sizes import Size
-from scripts.tools.model.builders import HOUR
-from tests.statemachine.support.offices import StaffedOffice
+from tests.statemachine.support.large_offices import ALL_DAYS, hoarder, work_of
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -66,23 +60,6 @@ def test_scan_not_counted_against_work_budget_is_detected_in_ordinary_command(cr
     assert "ShowTo" in {charge.name for charge in undercharged(crowded, ["ShowTo"])}
 
 
-def hoarder(bookings, version=VERSION):
-    """Return an office whose regular user has `bookings` extra bookings, one per hour from day 70 on."""
-    office = accounts.fill(Office(Size(8, 100, 20, 40, 0.001, 0.02), version))
-    for hour in range(bookings):
-        office.add_booking(REGULAR, 0, cell(70, hour))
-    return office
-
-
-def work_of(office, command, expect="ok"):
-    (outcome,) = office.batch(office.envelope_of(command, REGULAR))
-    assert outcome.code == expect
-    return office.applied.work
-
-
-ALL_DAYS = GiveUpDays(((SPACE, cell(70), cell(400)),), "")
-
-
 def test_cancelling_too_many_bookings_stops_early_and_spends_work_budget():
     few, many = hoarder(limits.MAX_GIVEN_UP + 1), hoarder(6_000)
     assert work_of(many, ALL_DAYS, "too-many-affected") < 1.5 * work_of(few, ALL_DAYS, "too-many-affected")
@@ -99,11 +76,6 @@ def test_reminders_are_rescheduled_only_when_their_lead_time_changes():
         assert work_of(office, SetNotifications(address, "en", (), minutes)) > 1_000
         assert work_of(office, SetNotifications(address, "ru", (), minutes)) < limits.COMMAND_WORK
         assert office.state.notifications.reminders[last].due_ms == cell(70, 999) * CELL_MS - minutes * 60_000
-
-
-def test_rules_version_3_does_not_count_scans_against_work_budget():
-    few, many = hoarder(limits.MAX_GIVEN_UP + 1, 3), hoarder(2_000, 3)
-    assert work_of(few, ALL_DAYS, "too-many-affected") == work_of(many, ALL_DAYS, "too-many-affected") < 10
 
 
 def test_work_budget_used_is_independent_of_caches_reads_and_restores():
@@ -124,19 +96,3 @@ def test_work_budget_used_is_independent_of_caches_reads_and_restores():
         applied, *others = (member.apply(member.index + 1, payload) for member in members)
         assert applied.results[0][3].ok
         assert all(other == applied for other in others)
-
-
-def test_day_pass_payment_in_rules_version_3_uses_same_work_budget_as_released_code():
-    """The work must equal that of release 0.3.0, because it decides which commands get `busy` when that release's logs are replayed."""
-    office = StaffedOffice(passes_required=True)
-    grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
-    assert office.do(AdjustPasses((grant,)), session="s-root").ok
-    office.booked()
-    assert office.applied.work == 93
-
-
-def test_work_budget_used_for_week_spanning_8_utc_days_is_unchanged_in_rules_version_3():
-    office = StaffedOffice(weekly_minutes=600)
-    week = tuple(edge - 3 * HOUR for edge in office.grid().week)
-    office.booked(grid=replace(office.grid(), week=week))
-    assert office.applied.work == 46

@@ -20,6 +20,7 @@ from deskraft.statemachine.protocol import (
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, NewSpace, ReviseSpace, Seat, SpaceRules
 from deskraft.statemachine.state import Applied, State
+from deskraft.statemachine.versions import VERSION
 
 NOW_MS = 1_800_000_000_000  # 2027-01-15 08:00 UTC
 TODAY = NOW_MS // CELL_MS // CELLS_PER_DAY
@@ -43,8 +44,18 @@ def bootstrap_command(*spaces: NewSpace) -> BirthCluster:
     return BirthCluster("root", "Admin", "admin", "hash-root", spaces or (new_space(),))
 
 
+def state_at(version: int = VERSION) -> State:
+    """Return an empty state that runs the rules of `version`."""
+    state = State()
+    state.version = version
+    return state
+
+
 class World:
-    """A state machine with helper methods for tests. `do` applies one command as its own log entry."""
+    """A state machine with helper methods for tests. `do` applies one command as its own log entry.
+
+    A new state runs the rules of `version`. A given `state` keeps its own version.
+    """
 
     def __init__(
         self,
@@ -52,8 +63,9 @@ class World:
         *,
         populated: bool = True,
         spaces: tuple[NewSpace, ...] = (),
+        version: int = VERSION,
     ) -> None:
-        self.state = State() if state is None else state
+        self.state = state_at(version) if state is None else state
         self.now_ms = NOW_MS
         self.requests = 0
         self.applied = Applied([], [])

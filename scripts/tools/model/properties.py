@@ -11,6 +11,7 @@ from collections.abc import Callable
 from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.state import State, restore
+from scripts.tools.model.builders import state_at
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.logs import REVISIONS, Batch, encoded
 from scripts.tools.model.model import FORGETTABLE, Model
@@ -18,7 +19,7 @@ from scripts.tools.model.model import FORGETTABLE, Model
 MakeState = Callable[[], State]
 
 
-def departures(batches: list[Batch], make_state: MakeState = State) -> list[str]:
+def departures(batches: list[Batch], make_state: MakeState = state_at) -> list[str]:
     """Apply the log to the state machine and the reference model. Return their differences and any invariant violations."""
     state, model = make_state(), Model()
     found: list[str] = []
@@ -43,7 +44,7 @@ def departures(batches: list[Batch], make_state: MakeState = State) -> list[str]
     return found
 
 
-def partings(batches: list[Batch], make_state: MakeState = State) -> list[str]:
+def partings(batches: list[Batch], make_state: MakeState = state_at) -> list[str]:
     """Apply the log to two replicas, one of which is restored from a snapshot before every entry. Return their first divergence."""
     straight, restored = make_state(), make_state()
     for index, batch in enumerate(batches, 1):
@@ -58,7 +59,7 @@ def partings(batches: list[Batch], make_state: MakeState = State) -> list[str]:
     return []
 
 
-def changing_refusals(batches: list[Batch], make_state: MakeState = State) -> list[str]:
+def changing_refusals(batches: list[Batch], make_state: MakeState = state_at) -> list[str]:
     """Return a violation for each rejected command that changed any table other than the idempotency cache."""
     state = make_state()
     index = 0
@@ -91,7 +92,7 @@ def changing_refusals(batches: list[Batch], make_state: MakeState = State) -> li
     return found
 
 
-def repetitions(batches: list[Batch], make_state: MakeState = State) -> list[str]:
+def repetitions(batches: list[Batch], make_state: MakeState = state_at) -> list[str]:
     """Return the violations of idempotency: repeating envelopes while their keys are cached must change no result, event or table."""
     rng = random.Random(len(batches))
     once, twice = make_state(), make_state()
@@ -114,7 +115,7 @@ def repetitions(batches: list[Batch], make_state: MakeState = State) -> list[str
     return found
 
 
-def empty_offers(batches: list[Batch], make_state: MakeState = State) -> list[str]:
+def empty_offers(batches: list[Batch], make_state: MakeState = state_at) -> list[str]:
     """Return a violation for each offered alternative that overlaps a live booking, found by scanning all bookings."""
     state = make_state()
     index = 0

@@ -42,7 +42,7 @@ class DirectoryBuilder:
         )
         self.opened = data_directory.open_storage(self.disk, identity, segment_bytes=SEGMENT_BYTES)
         self.journal = self.opened.journal
-        self.world = World(populated=False)
+        self.world = World(populated=False, version=1)  # Every cluster's log begins at version 1.
         self.journal.setCurrentTerm(1, "n1")
         self.append(b"\x01")
         self.append(b"\x00" + encode_entry(bootstrapped))

@@ -14,7 +14,6 @@ from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import Disk, RealDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
 from deskraft.statemachine.archive.rows import ArchiveView
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import State
 from scripts.tools.model import builders
 from scripts.tools.model.builders import DAY_MS, SEATS, World
@@ -89,7 +88,6 @@ def reopened(disk: Disk) -> data_directory.Opened:
 def write_archive(disk: RealDisk, ids: str = "abcdef") -> ArchiveView:
     """Write an archive with one booking per character of `ids` to the disk, and return its view. The owners alternate between Ann and Bob."""
     world = World()
-    world.do(RaiseVersion(2))
     for number, name in enumerate(ids):
         world.booked(name, SEATS[number], user=("ann", "bob")[number % 2])
     world.now_ms += 9 * DAY_MS

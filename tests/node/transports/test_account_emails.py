@@ -41,7 +41,6 @@ HOUR_MS = 3_600_000
 
 def post_of(server: MailServer, page_url: str = PAGE) -> Post:
     world = World()
-    assert world.do(RaiseVersion(2)).ok
     smtp = Smtp("127.0.0.1", server.port, "none", "desk@example.org", page_url=page_url)
     return Post(world, MailTransport("demo", smtp, SECRET), server)
 
@@ -67,8 +66,6 @@ async def test_imported_user_gets_one_mail_with_login_and_link() -> None:
     code = DerivedSecrets(SECRET, INVITATION).new("batch-0")
     async with mail_server() as server:
         post = post_of(server)
-        for version in (3, 4):
-            await post.do(RaiseVersion(version))
         await post.do(SetDisplayName("root", "Мария"), "root")
         person = NewPerson("u1", "ada.l", "ada.l", address="ada@example.com")
         assert await post.do(ImportPeople((person,)), "root") == []
@@ -147,11 +144,8 @@ async def test_password_reset_and_security_alerts_are_mailed() -> None:
         assert added.message["Subject"] == "Your two-factor authentication settings changed"
         (changed,) = await post.do(ChangePassword("hash-ann", "hash-2"))
         assert changed.message["Subject"] == "Your password was changed"
-        code, replaced = sorted(
-            await post.do(SetNotifications("new@example.com", "en", (), 0)),
-            key=lambda each: each.recipient,
-            reverse=True,
-        )
+        (code,) = await post.do(SetNotifications("new@example.com", "en", (), 0))
+        (replaced,) = await post.do(ConfirmAddress("new@example.com"))
         assert (code.recipient, replaced.recipient) == ("new@example.com", "ann@example.com")
         assert replaced.message["Subject"] == "Your email address was changed"
         assert "http" not in replaced.body("plain"), "a warning has no link"

@@ -17,7 +17,6 @@ from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import (
     AnnounceReports,
     ConfirmAddress,
@@ -25,12 +24,12 @@ from deskraft.statemachine.delivery.notifications.model import (
 )
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, World
 from scripts.tools.servers.calendar_client import CalendarClient
 from scripts.tools.servers.mail_server import mail_server
 from tests.node.transports.support.mail import ALL, SECRET, SINK, Post
 from tests.statemachine.support.bookings import book_series, cancel_series, move_series
+from tests.statemachine.support.worlds import upgraded
 
 FRIDAYS = "Every Friday, 13:00–14:00, from {} January until 5 February 2027"
 
@@ -70,7 +69,6 @@ async def test_book_move_and_cancel_emails_share_thread_and_calendar_event(post:
 async def test_monthly_report_email_summarises_bookings(post: Post) -> None:
     """The report covers January 2027 in the space's time zone, and excludes a booking that starts in February."""
     world = post.world
-    assert world.do(RaiseVersion(2)).ok
     assert await post.do(world.booking("b1", "A1", slots=2), "bob") == []
     assert await post.do(world.booking("b2", "A2")) == []
     assert await post.do(world.booking("b3", "A3")) == []
@@ -192,12 +190,8 @@ async def test_queued_email_is_skipped_and_marked_delivered_if_user_unsubscribes
     assert [each.has_event for each in post.server.received] == [False]
 
 
-async def upgrade(post: Post) -> None:
-    for version in range(2, VERSION + 1):
-        assert post.world.do(RaiseVersion(version)).ok
-
-
 async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email_per_date(post: Post) -> None:
+    post = Post(World(version=1), post.transport, post.server)
     await post.listens("ann")
     assert book_series(post.world).ok
     (mail,) = await post.carry()
@@ -208,7 +202,7 @@ async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email
     uids = [f"s1-{week}@demo.deskraft" for week in range(4)]
     assert [event["UID"] for event in events] == uids
     assert {event["TRANSP"] for event in events} == {"TRANSPARENT"}
-    await upgrade(post)
+    upgraded(post.world)
     for change, method in (
         (lambda: move_series(post.world, "A2"), "REQUEST"),
         (lambda: cancel_series(post.world), "CANCEL"),
@@ -220,7 +214,6 @@ async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email
 
 
 async def test_creating_moving_or_cancelling_recurring_booking_sends_one_email_each(post: Post) -> None:
-    await upgrade(post)
     await post.listens("ann")
     assert book_series(post.world).ok
     (booked,) = await post.carry()
@@ -243,7 +236,6 @@ async def test_creating_moving_or_cancelling_recurring_booking_sends_one_email_e
 
 @pytest.mark.parametrize("second", ["s1-1", "s1-2"])
 async def test_two_changes_in_one_log_entry_send_one_calendar_part(post: Post, second: str) -> None:
-    await upgrade(post)
     await post.listens("ann")
     world = post.world
     assert book_series(world).ok
@@ -262,7 +254,6 @@ async def test_two_changes_in_one_log_entry_send_one_calendar_part(post: Post, s
 
 
 async def test_email_about_cancelled_recurring_booking_has_reason_but_no_booking_id(post: Post) -> None:
-    await upgrade(post)
     await post.listens("ann")
     assert book_series(post.world).ok and cancel_series(post.world).ok
     (mail,) = await post.carry()
@@ -271,7 +262,6 @@ async def test_email_about_cancelled_recurring_booking_has_reason_but_no_booking
 
 
 async def test_delayed_email_about_moved_recurring_booking_lists_remaining_dates(post: Post) -> None:
-    await upgrade(post)
     await post.listens("ann")
     assert book_series(post.world).ok and move_series(post.world, "A2").ok
     world, (position, event) = post.world, post.world.applied.events[0]

@@ -31,12 +31,10 @@ from deskraft.node.delivery.transports.webhook import WebhookPoster
 from deskraft.statemachine.accounts.choices.model import AddDevice, Device, SetDeputies
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms.model import BookRoom, DeclineMeeting, Invitations, Invitee
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
-from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, World
 from scripts.tools.servers.receiver import Receiver, receiving, responding
 from tests.statemachine.support.bookings import book_for
@@ -94,7 +92,6 @@ class Received:
         self.receiver = receiver
         self.transport = transport
         self.world = World()
-        assert self.world.do(RaiseVersion(2)).ok
         assert self.world.do(AddDevice(device(receiver)), session="s-ann").ok
         assert self.world.do(SetDeputies(("bob",)), session="s-ann").ok
 
@@ -188,8 +185,6 @@ async def test_retry_for_failing_device_does_not_resend_to_other_devices() -> No
 async def test_attendee_is_notified_of_invitation_and_organiser_is_notified_if_it_is_declined() -> None:
     async with push_service() as result:
         world = result.world
-        for version in range(3, VERSION + 1):
-            assert world.do(RaiseVersion(version)).ok
         world.state.put_seat_details(SeatDetails("hq", "A1", "A1", kind="room", capacity=4))
         result.do(AddDevice(device(result.receiver)), "bob")
         request = BookFor("", "", "", world.booking("m1"), subject="Budget")

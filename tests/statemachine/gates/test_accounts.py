@@ -29,17 +29,17 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
-from scripts.tools.model.builders import DAY_MS, HOUR_MS
+from scripts.tools.model.builders import DAY_MS, HOUR_MS, World
 from tests.statemachine.support.accounts import CORP, SEALED
 from tests.statemachine.support.bookings import join_waitlist, waitlist_status
-from tests.statemachine.support.worlds import send_ok, world_at
+from tests.statemachine.support.worlds import send_ok
 
 
 @pytest.mark.parametrize(("version", "has_link"), [(2, True), (3, False)])
 def test_logging_out_a_user_without_sessions_ends_their_reset_link_from_rules_version_3(
     version: int, has_link: bool
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     send_ok(world, SetNotifications("ann@example.org", "en", (), 0))
     send_ok(world, ConfirmAddress("ann@example.org"))
     send_ok(world, EndSessionsOf("ann"), "root")
@@ -58,7 +58,7 @@ def test_logging_out_a_user_without_sessions_ends_their_reset_link_from_rules_ve
 def test_blocking_a_user_removes_their_deputies_from_rules_version_3(
     version: int, deputies: dict[str, None] | None
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     send_ok(world, SetDeputies(("bob",)))
 
     send_ok(world, SetBlocked("ann", True), "root")
@@ -67,7 +67,7 @@ def test_blocking_a_user_removes_their_deputies_from_rules_version_3(
 
 
 def test_promoting_author_in_rules_version_3_deletes_invitation_suspended_in_version_2() -> None:
-    world = world_at(2)
+    world = World(version=2)
     send_ok(world, SetRole("ann", "admin"), "root")
     send_ok(world, Invite("invitation", b"i" * 32, "user", (), 1, DAY_MS, "", "en"))
     send_ok(world, SetRole("ann", "user"), "root")
@@ -85,7 +85,7 @@ def test_promoting_author_in_rules_version_3_deletes_invitation_suspended_in_ver
 
 @pytest.mark.parametrize(("version", "blocked"), [(2, False), (3, True)])
 def test_unlinking_a_deactivated_user_blocks_them_from_rules_version_3(version: int, blocked: bool) -> None:
-    world = world_at(version)
+    world = World(version=version)
     send_ok(world, PutProvider(replace(CORP, secret=SEALED)), "root")
     claims = Claims(CORP.id, CORP.issuer, "subject", "", "cat", "cat", "", ("staff",))
     assert world.do(ProviderLogIn("first", claims, "cat", "s-cat", HOUR_MS)).ok
@@ -101,7 +101,7 @@ def test_unlinking_a_deactivated_user_blocks_them_from_rules_version_3(version: 
 def test_waitlisted_user_made_staff_gets_seat_at_short_notice_from_rules_version_3(
     version: int, is_waiting: bool
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     assert world.set_rules(SpaceRules("hq", policy=Policy(notice_minutes=90))).ok
     world.booked(user="bob")
     assert join_waitlist(world, "w1").ok
@@ -119,7 +119,7 @@ def test_erasure_updates_followers_before_deputy_lists_from_rules_version_3(
     version: int, order: list[str]
 ) -> None:
     """A changed row moves to the end of its table, so the order shows which was changed first."""
-    world = world_at(version)
+    world = World(version=version)
     for user in ("ann", "bob", "root"):
         send_ok(world, ShowTo("everybody"), user)
     send_ok(world, SetDeputies(("ann",)), "bob")
@@ -132,7 +132,7 @@ def test_erasure_updates_followers_before_deputy_lists_from_rules_version_3(
 
 @pytest.mark.parametrize(("version", "is_named"), [(4, True), (5, False)])
 def test_open_registration_is_recorded_from_rules_version_5(version: int, is_named: bool) -> None:
-    world = world_at(version)
+    world = World(version=version)
     assert world.do(RegisterUser("eve", "eve", "eve", "hash")).ok
     assert not is_admitted(world.state, "eve")
 

@@ -52,13 +52,13 @@ from scripts.tools.small_limits import limited
 from tests.statemachine.support.bookings import WEEK
 from tests.statemachine.support.meetings import due_invitations, weekly_meeting
 from tests.statemachine.support.spaces import put_in_zone
-from tests.statemachine.support.worlds import batched_events, send_ok, world_at
+from tests.statemachine.support.worlds import batched_events, send_ok
 
 REMIND_ME = SetNotifications("", "en", (), 30)
 
 
 def world_with_room(version: int) -> World:
-    world = world_at(version)
+    world = World(version=version)
     room = SeatDetails("hq", "A1", "A1", kind="room", capacity=4)
     revision = world.state.spaces.by_id["hq"].revision
     send_ok(world, ChangeSeats("hq", revision, (), (room,), (), ChangeConsent("", "keep", "")), "root")
@@ -101,7 +101,7 @@ def test_saving_unchanged_reminder_time_reschedules_only_before_rules_version_4(
     version: int, order: list[str]
 ) -> None:
     """A rescheduled reminder moves to the end of its table."""
-    world = world_at(version)
+    world = World(version=version)
     for user, booking_id, seat in (("ann", "b1", "A1"), ("bob", "b2", "A2")):
         send_ok(world, REMIND_ME, user)
         world.booked(booking_id, seat, user=user)
@@ -115,7 +115,7 @@ def test_saving_unchanged_reminder_time_reschedules_only_before_rules_version_4(
 def test_new_reminder_lead_time_reschedules_all_bookings_before_rules_version_4() -> None:
     """Older releases lack `MAX_RESCHEDULED_AT_ONCE`, so it cannot be lowered when they replay this log. The test exceeds its real value."""
     seats, count = tuple(f"A{number}" for number in range(100)), MAX_RESCHEDULED_AT_ONCE + 1
-    world = World(spaces=(new_space(seats=seats),))
+    world = World(spaces=(new_space(seats=seats),), version=1)
     openings = range(OPEN_CELL + CELLS_PER_DAY, OPEN_CELL + 9 * CELLS_PER_DAY, CELLS_PER_DAY)
     bookings = tuple(
         world.booking(f"b{number}", seat, opening + slot * HOUR, grid=world.grid((opening, 14)))
@@ -150,7 +150,7 @@ def test_one_log_entry_triggers_all_monthly_reports_in_rules_version_2() -> None
     """The version 2 release lacks `REPORTS_PER_ENTRY`, so it cannot be lowered when that release replays this log. The test
     exceeds its real value.
     """
-    world = world_at(2)
+    world = World(version=2)
     subscribe_to_reports(world, REPORTS_PER_ENTRY + 1)
 
     assert world.do(AnnounceReports(2)).ok
@@ -160,7 +160,7 @@ def test_one_log_entry_triggers_all_monthly_reports_in_rules_version_2() -> None
 
 def test_monthly_reports_triggered_per_log_entry_are_limited_from_rules_version_3() -> None:
     with limited({"deskraft.statemachine.limits.REPORTS_PER_ENTRY": 2}):
-        world = world_at(3)
+        world = World(version=3)
         subscribe_to_reports(world, 3)
 
         assert world.do(AnnounceReports(2)).ok
@@ -172,7 +172,7 @@ def test_monthly_reports_triggered_per_log_entry_are_limited_from_rules_version_
 def test_followers_are_notified_of_hidden_zone_booking_only_before_rules_version_3(
     version: int, notified: list[str]
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     send_ok(world, PutGroup("founders", "Founders", True), "root")
     send_ok(world, ChangeGroup("founders", ("ann",), ()), "root")
     assert put_in_zone(world, "A1", "lab").ok
@@ -291,7 +291,7 @@ def test_renamed_room_updates_its_meetings_from_rules_version_5(
 def test_owner_is_reminded_that_a_series_runs_out_from_rules_version_5(
     version: int, raised: bool, reminded: list[str]
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     dates = tuple(
         world.booking(
             f"s-{week}", "A1", FREE_CELL + week * WEEK, grid=world.grid((OPEN_CELL + week * WEEK, 14))

@@ -27,7 +27,6 @@ from deskraft.statemachine.state import restore
 from scripts.tools.benchmarks.worst.accounts import PROVIDER
 from scripts.tools.model.builders import DAY_MS, HOUR_MS, World
 from scripts.tools.small_limits import limited
-from tests.statemachine.support.worlds import world_at
 
 LIMITS = "deskraft.statemachine.limits"
 
@@ -51,21 +50,21 @@ def run_after_anns_session_ends(world: World, command: Command, session: str = "
 
 @pytest.mark.parametrize(("version", "code"), [(3, "ok"), (4, "unauthenticated")])
 def test_expired_session_is_refused_before_its_deletion_from_rules_version_4(version: int, code: str) -> None:
-    assert run_after_anns_session_ends(world_at(version), CloseSession(), "s-ann").code == code
+    assert run_after_anns_session_ends(World(version=version), CloseSession(), "s-ann").code == code
 
 
 @pytest.mark.parametrize(("version", "sessions"), [(3, ["s-ann", "new"]), (4, ["new"])])
 def test_login_deletes_the_users_expired_sessions_from_rules_version_4(
     version: int, sessions: list[str]
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     assert run_after_anns_session_ends(world, log_in("new", "ann")).ok
     assert world.state.accounts.sessions_by_user["ann"] == sessions
 
 
 @pytest.mark.parametrize(("version", "is_due"), [(2, False), (3, True)])
 def test_expired_session_schedules_cleanup_entry_from_rules_version_3(version: int, is_due: bool) -> None:
-    world = world_at(version)
+    world = World(version=version)
     assert run_after_anns_session_ends(world, log_in("new", "bob")).ok
     assert (world.state.due_ms == world.now_ms) == is_due
 
@@ -75,7 +74,7 @@ def test_commands_get_busy_error_until_expired_sessions_are_deleted_only_in_rule
     version: int, code: str
 ) -> None:
     with limited({f"{LIMITS}.EXPIRED_SESSIONS_PER_ENTRY": 1}):
-        world = world_at(version)
+        world = World(version=version)
         for session_id in ("first", "second"):
             assert world.do(log_in(session_id, "ann", 1_000)).ok
         world.now_ms += 1_000
@@ -86,7 +85,7 @@ def test_commands_get_busy_error_until_expired_sessions_are_deleted_only_in_rule
 def test_expired_login_failure_counters_are_deleted_in_batches_from_rules_version_4(
     version: int, left: int
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     attempts = tuple((f"a{number}", 1) for number in range(EXPIRED_ROWS_PER_ENTRY + 1))
     for start in range(0, len(attempts), MAX_KEYS_COUNTED):
         assert world.do(CountLogIns(attempts[start : start + MAX_KEYS_COUNTED])).ok
@@ -98,7 +97,7 @@ def test_expired_login_failure_counters_are_deleted_in_batches_from_rules_versio
 
 def test_leftover_expired_invitations_schedule_another_cleanup_entry() -> None:
     with limited({f"{LIMITS}.EXPIRED_ROWS_PER_ENTRY": 1}):
-        world = world_at(4)
+        world = World(version=4)
         for name in "ab":
             invitation = Invite(name, name.encode() * 32, "user", (), 1, HOUR_MS, "", "en")
             assert world.do(invitation, session="s-root").ok
@@ -128,13 +127,13 @@ def replaced_addresses(world: World) -> list[str]:
 def test_account_erasure_removes_previous_email_address_from_rules_version_4(
     version: int, address: str
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     erase_ann_after_a_change_of_address(world)
     assert replaced_addresses(world) == [address]
 
 
 def test_upgrade_to_rules_version_4_removes_addresses_of_previously_erased_users() -> None:
-    world = world_at(3)
+    world = World(version=3)
     erase_ann_after_a_change_of_address(world)
     for _ in range(6):
         # `scripts.tools.pinned_rules` raises the version two thirds through a test's log, which must be after the erasure.
@@ -148,7 +147,7 @@ def test_upgrade_to_rules_version_4_removes_addresses_of_previously_erased_users
 def test_erasure_anonymises_author_of_pending_space_change_from_rules_version_4(
     version: int, author: str, reason: str
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     assert world.do(SetRole("ann", "admin"), session="s-root").ok
     space = world.state.spaces.by_id["hq"]
     consent = ChangeConsent("", "cancel", "repairs", Review(0, "", world.now_ms))
@@ -167,7 +166,7 @@ def test_snapshot_may_hold_identities_of_removed_sso_provider_from_rules_version
     version: int, has_identities: bool
 ) -> None:
     with limited({f"{LIMITS}.ENTRY_WORK": 5}):
-        world = world_at(version)
+        world = World(version=version)
         assert world.do(PutProvider(replace(PROVIDER, first_login="create")), session="s-root").ok
         for name in ("carl", "dora", "emil"):
             claims = Claims(PROVIDER.id, PROVIDER.issuer, name, "", name, name, "", ())

@@ -26,7 +26,7 @@ from tests.statemachine.support.accounts import log_in
 from tests.statemachine.support.bookings import WEEK, restore_booking
 from tests.statemachine.support.meetings import BOB, due_invitations, weekly_meeting
 from tests.statemachine.support.offices import StaffedOffice
-from tests.statemachine.support.worlds import send_ok, upgraded
+from tests.statemachine.support.worlds import send_ok
 
 
 def before_and_after(gate: int, before: object, after: object) -> pytest.MarkDecorator:
@@ -35,7 +35,7 @@ def before_and_after(gate: int, before: object, after: object) -> pytest.MarkDec
 
 @before_and_after(gates.EXACT_UNDO, "requested", "confirmed")
 def test_approved_booking_returns_approved(version, expected):
-    office = upgraded(StaffedOffice(approval_minutes=60), version)
+    office = StaffedOffice(approval_minutes=60, version=version)
     assert office.book("b1").ok
     send_ok(office, AnswerRequest("b1", True), "bob")
     send_ok(office, CancelBooking("b1"))
@@ -45,7 +45,7 @@ def test_approved_booking_returns_approved(version, expected):
 
 @before_and_after(gates.NO_SHOW_RESTORED, "not-restorable", "ok")
 def test_staff_restore_a_no_show(version, expected):
-    office = upgraded(StaffedOffice(grace=15), version)
+    office = StaffedOffice(grace=15, version=version)
     assert office.book("b1").ok
     office.now_ms = FREE_CELL * CELL_MS + 15 * 60_000
     assert restore_booking(office) == "not-restorable"
@@ -113,7 +113,7 @@ def test_series_lists_a_replaced_booking_until_that_booking_returns(version, exp
 
 @before_and_after(gates.INVITATION_SETS_LANGUAGE, "en", "ru")
 def test_invitation_sets_the_language_of_an_imported_person(version, expected):
-    office = upgraded(StaffedOffice(), version)
+    office = StaffedOffice(version=version)
     send_ok(office, ImportPeople((NewPerson("ada", "ada", "ada", address="ada@example.org"),)), "root")
     send_ok(office, InvitePeople("batch", (PersonalLink("ada", b"s" * 32),), DAY_MS, True, "ru"), "root")
     assert office.state.notifications.settings["ada"].language == expected

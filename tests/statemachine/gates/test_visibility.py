@@ -10,22 +10,21 @@ from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.versions import needed
 from scripts.tools.benchmarks.worst.accounts import PROVIDER
-from scripts.tools.model.builders import DAY_MS
-from tests.statemachine.support.worlds import world_at
+from scripts.tools.model.builders import DAY_MS, World
 
 
 @pytest.mark.parametrize(("version", "stored"), [(5, None), (6, OwnChoices("ann", shown_by="user"))])
 def test_choosing_to_stay_hidden_is_recorded_from_rules_version_6(
     version: int, stored: OwnChoices | None
 ) -> None:
-    world = world_at(version)
+    world = World(version=version)
     assert world.do(ShowTo(""), session="s-ann").ok
     assert world.state.accounts.choices.get("ann") == stored
 
 
 def test_registered_imported_and_signed_on_accounts_get_the_default_visibility() -> None:
     assert needed(SetRegistration(RegistrationRule(default_shown_to="groups")), 5) == 6
-    world = world_at(6)
+    world = World(version=6)
     assert world.do(SetRegistration(RegistrationRule(default_shown_to="groups")), session="s-root").ok
     assert world.do(RegisterUser("eva", "eva", "eva", "hash")).ok
     assert world.do(ImportPeople((NewPerson("ida", "ida", "ida", ()),)), session="s-root").ok

@@ -50,8 +50,7 @@ class Life:
     """Sends each step to the state machine, and updates the model's accounts."""
 
     def __init__(self, version: int = VERSION) -> None:
-        self.world, self.number, self.has_provider = World(), 0, False
-        self.world.state.version = version
+        self.world, self.number, self.has_provider = World(version=version), 0, False
         self.accounts: dict[str, Account] = {}
         self.links: dict[str, bytes] = {}  # The newest mailed link of each account, in the order of mailing.
 

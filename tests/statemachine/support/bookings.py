@@ -11,12 +11,12 @@ from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, MoveSeries
 from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaitlistEntry
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.state import restore
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, World, new_space
 from scripts.tools.model.checker import complaints
 from tests.statemachine.support.worlds import send_for_code
@@ -33,7 +33,6 @@ def book_for(world: World, booking_id: str = "b1", seat: str = "A1", start: int 
 def world_with_approval(**limits: int | bool) -> World:
     """Create a world in which "hq" requires approval within an hour and has Bob as staff. "loft" has neither approval nor staff."""
     world = World(spaces=(new_space("hq"), new_space("loft")))
-    assert world.do(RaiseVersion(2)).ok
     assert world.do(SetStaff("bob", ("hq",)), session="s-root").ok
     policy = Policy(approval_minutes=APPROVAL_MINUTES, **limits)  # type: ignore[arg-type]
     assert world.set_rules(SpaceRules("hq", policy=policy)).ok
@@ -116,11 +115,8 @@ def restore_booking(office, booking_id="b1", user="ann"):
     return send_for_code(office, RestoreBooking(want), user)
 
 
-def world_for_imports(version: int = 2) -> World:
-    world = World(spaces=(new_space("hq"), new_space("loft")))
-    if version > 1:
-        assert world.do(RaiseVersion(version)).ok
-    return world
+def world_for_imports(version: int = VERSION) -> World:
+    return World(spaces=(new_space("hq"), new_space("loft")), version=version)
 
 
 def import_item(

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import count
 
-from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import SetBlocked
@@ -13,7 +12,6 @@ from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms.model import BookRoom, InvitationDue, Invitations, Invitee
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
@@ -28,7 +26,6 @@ from tests.statemachine.support.worlds import send_ok
 VERA = Invitee("", "Vera", "vera@example.org")
 BOB = Invitee("bob")
 ONLY_VERA = (Invitee("vera"),)
-WITH_SHARES = gates.MEETING_SHARES  # All per-account shares start with this rules version.
 
 
 def due_invitations(world: World) -> set[tuple[str, str, int]]:
@@ -41,9 +38,7 @@ def due_invitations(world: World) -> set[tuple[str, str, int]]:
 
 def weekly_meeting(newest: int = VERSION) -> World:
     """Create a world in which Ann has a weekly meeting with four dates and has invited Vera."""
-    world = World()
-    for version in range(2, newest + 1):
-        assert world.do(RaiseVersion(version)).ok
+    world = World(version=newest)
     rooms = tuple(SeatDetails("hq", name, name, kind="room", capacity=4) for name in ("A1", "A2"))
     revision = world.state.spaces.by_id["hq"].revision
     send_ok(world, ChangeSeats("hq", revision, (), rooms, (), ChangeConsent("", "keep", "")), "root")
@@ -63,9 +58,8 @@ def weekly_meeting(newest: int = VERSION) -> World:
 class MeetingOffice(World):
     """A world with the users Ann, Bob, Eve and Vera, in which A1 is a room."""
 
-    def __init__(self, version: int = WITH_SHARES) -> None:
-        super().__init__()
-        self.state.version = version
+    def __init__(self, version: int = VERSION) -> None:
+        super().__init__(version=version)
         self._numbers: Iterator[int] = count()
         assert self.set_rules(SpaceRules("hq", policy=Policy(live_bookings=1_000))).ok
         self.state.put_seat_details(SeatDetails("hq", "A1", "Hall", kind="room", capacity=200))

@@ -15,11 +15,9 @@ from deskraft.statemachine.booking.checkin.model import SetCheckIn
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import GiveUpDays
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Policy, PutSeat, SeatDetails, SpaceRules
-from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, OPEN_CELL, SEATS, TODAY, World, new_space
 
@@ -28,12 +26,12 @@ MIDNIGHT = TODAY * CELLS_PER_DAY
 
 
 class StaffedOffice(World):
-    """A world at rules version 3, with Bob as staff."""
+    """A world with Bob as staff."""
 
-    def __init__(self, seats: tuple[str, ...] = SEATS, grace: int = 0, **limits: Any) -> None:
-        super().__init__(spaces=(new_space(seats=seats),))
-        assert self.do(RaiseVersion(2)).ok
-        assert self.do(RaiseVersion(3)).ok
+    def __init__(
+        self, seats: tuple[str, ...] = SEATS, grace: int = 0, version: int = VERSION, **limits: Any
+    ) -> None:
+        super().__init__(spaces=(new_space(seats=seats),), version=version)
         assert self.do(SetStaff("bob", ("hq",)), session="s-root").ok
         assert self.do(SetCheckIn("hq", grace), session="s-root").ok
         self.limit(**limits)
@@ -71,9 +69,8 @@ class LargeOffice(World):
     """A world with one space that is open from 06:00 to 20:00 UTC."""
 
     def __init__(self, seats, version=VERSION):
-        state = State()
-        state.version = version
-        super().__init__(state, spaces=(new_space(seats=tuple(f"A{number}" for number in range(seats))),))
+        space = new_space(seats=tuple(f"A{number}" for number in range(seats)))
+        super().__init__(spaces=(space,), version=version)
 
     def want(self, name, seat, day, hour=0, hours=1):
         opens = OPEN_CELL + day * CELLS_PER_DAY

@@ -28,9 +28,8 @@ TEAM = AccountKey("", "founders", "day")
 SEATS = {"A1": ("", ""), "A2": ("loft", ""), "R1": ("", "room"), "R2": ("loft", "room")}
 
 
-def world_with_passes() -> World:
-    world = zoned_world()
-    world.state.version = VERSION
+def world_with_passes(version: int = VERSION) -> World:
+    world = zoned_world(version=version)
     assert world.set_rules(SpaceRules("hq", policy=Policy(passes_required=True))).ok
     return world
 
@@ -38,8 +37,8 @@ def world_with_passes() -> World:
 class Market(StaffedOffice):
     units = ("day", "room_hour")
 
-    def __init__(self, seed: int) -> None:
-        super().__init__(tuple(SEATS), grace=15)
+    def __init__(self, seed: int, version: int = VERSION) -> None:
+        super().__init__(tuple(SEATS), grace=15, version=version)
         self.rng = Random(seed)
         for seat in SEATS:
             self.set_outages(seat)

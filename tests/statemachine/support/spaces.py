@@ -10,7 +10,6 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.booking.assignments.model import EVERY_WEEKDAY, NO_END, AssignSeat, NewAssignment
 from deskraft.statemachine.booking.bookings.model import BookingAffected
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
@@ -18,6 +17,7 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.spaces.model import (
+    NO_POLICY,
     Affected,
     ChangeConsent,
     Hours,
@@ -32,7 +32,9 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from deskraft.statemachine.spaces.spaces.rules import rules_of
+from deskraft.statemachine.spaces.spaces.seat_fields import SeatField
 from deskraft.statemachine.state import restore
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import OPEN_CELL, SEATS, TODAY, World, new_space
 
 NO_CONSENT = ChangeConsent("", "keep", "")
@@ -79,9 +81,7 @@ class Premises(World):
 
 
 def premises_at(version: int, seats: tuple[str, ...] = SEATS) -> Premises:
-    world = Premises(spaces=(new_space(seats=seats),))
-    world.state.version = version
-    return world
+    return Premises(spaces=(new_space(seats=seats),), version=version)
 
 
 def affected(outcome: Outcome) -> Affected:
@@ -91,11 +91,6 @@ def affected(outcome: Outcome) -> Affected:
 
 
 class Inventory(Premises):
-    def upgrade(self):
-        for version in (2, 3):
-            assert self.do(RaiseVersion(version)).ok
-        return self
-
     def seats(self, added=(), deleted=(), space_id="hq"):
         new = tuple(SeatDetails(space_id, each, each) for each in added)
         revision = self.state.spaces.by_id[space_id].revision
@@ -164,9 +159,9 @@ def put_seat(
     return outcome
 
 
-def zoned_world(*zones: ZoneRules, policy: Policy = Policy()) -> World:  # noqa: B008 - `Policy` is immutable
+def zoned_world(*zones: ZoneRules, policy: Policy = NO_POLICY, version: int = VERSION) -> World:
     """Create a world with two empty groups. A1 and A2 are in the zone "attic", A3 is in "hall", and the other seats have no zone."""
-    world = World()
+    world = World(version=version)
     for group_id in ("founders", "friends"):
         assert put_group(world, group_id).ok
     for seat_id, zone in (("A1", "attic"), ("A2", "attic"), ("A3", "hall")):
@@ -190,3 +185,15 @@ def change_group(
 ) -> Outcome:
     command = ChangeGroup(group_id, tuple(add.split()), tuple(remove.split()))
     return world.do(command, session=f"s-{by}")
+
+
+STANDING = SeatField("standing", "Standing desk", "flag")
+
+
+SCREEN = SeatField("screen", "Screen", "number", "inches")
+
+
+SIDE = SeatField("side", "Side", "choice", options=("north", "south"))
+
+
+FIELDS = (STANDING, SCREEN, SIDE)

@@ -8,7 +8,7 @@ from deskraft.statemachine.limits import BURST_MS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import World
 from scripts.tools.model.checker import complaints
@@ -16,20 +16,6 @@ from scripts.tools.model.snapshot_roundtrip import differences
 
 LIMITS = "deskraft.statemachine.limits."
 MINUTE_MS = 60_000
-
-
-def world_at(version: int) -> World:
-    world = World()
-    world.state.version = version
-    return world
-
-
-def world_with_backups() -> World:
-    """Return a world at rules version 2, the first that supports backup schedules."""
-    made = World(State())
-    if made.state.version < 2:
-        assert made.do(RaiseVersion(2)).ok
-    return made
 
 
 def upgraded(world, newest=VERSION):
