@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from urllib.parse import quote
 
 import msgspec
@@ -100,8 +100,13 @@ class Membership(BaseClient):
         """Return the cluster-wide settings."""
         return await self._read("/api/v1/admin/settings", Settings, signed=True)
 
-    async def schedule_backups(self, schedule: BackupSchedule | None, *, key: str | None = None) -> Settings:
-        """Set the backup schedule; None turns scheduled backups off. Raises Refused: "not-yet" during an upgrade."""
+    async def schedule_backups(
+        self, schedule: BackupSchedule | Mapping[str, object] | None, *, key: str | None = None
+    ) -> Settings:
+        """Set the backup schedule; None turns scheduled backups off. Raises Refused: "not-yet" during an upgrade.
+
+        A mapping may omit `keep`, so that no fewer backups are kept than before.
+        """
         return await self.send("PATCH", "/api/v1/admin/settings", {"backups": schedule}, Settings, key=key)
 
     async def set_directory(self, directory: str, *, key: str | None = None) -> Settings:

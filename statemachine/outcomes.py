@@ -120,6 +120,7 @@ Code = Literal[
     "provider-not-found",
     "too-many-providers",
     "issuer-changed",
+    "provider-id-taken",
     "identity-taken",
     "last-way-in",
     # Sinks and notifications (delivery/sinks, delivery/notifications).

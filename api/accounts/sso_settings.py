@@ -43,6 +43,7 @@ from deskraft.statemachine.accounts.sso_settings.model import (
 )
 from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS, MAX_MAIL_DOMAINS
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from deskraft.wire.sso import (
     ApplicantView,
     ClaimedAccountView,
@@ -103,6 +104,9 @@ class ProviderBody(Body, frozen=True, omit_defaults=True):
             description="Addresses in these domains count as verified, and with that claim open imported accounts. Null keeps the current value."
         ),
     ] = None
+    is_new: Annotated[
+        bool, Meta(description="Only add a provider: refuse the request if the id is taken.")
+    ] = False
 
 
 class BreakGlassBody(Body, frozen=True):
@@ -170,7 +174,7 @@ def _claimed_view(state: State, applicant: Applicant) -> ClaimedAccountView | No
     "Add or change an identity provider",
     {200: SavedProviderView},
     body=ProviderBody,
-    problems=("forbidden", "too-many-providers", "issuer-changed", "unknown-group"),
+    problems=("forbidden", "too-many-providers", "issuer-changed", "provider-id-taken", "unknown-group"),
     step_up="log",
     example={"name": "Example", "issuer": "https://id.example.org", "client_id": "deskraft"},
 )
@@ -196,6 +200,8 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
         else None
     )
     existing = state.sso.providers.get(provider_id)
+    if body.is_new and existing is not None and not await _is_retry(context, body):
+        raise ApiError("provider-id-taken")
     if body.client_secret is None and existing is not None:
         secret = existing.secret
     verified_claim, domains = (existing.verified_claim, existing.trusted_domains) if existing else ("", ())
@@ -209,10 +215,16 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
     # Skip the check for a changed issuer, which the state machine rejects.
     if existing is None or existing.issuer == body.issuer:
         warning = await _check_issuer(context, body.issuer, is_new=existing is None)
-    outcome = await submit(context, PutProvider(provider), body)
+    is_new = body.is_new and state.version >= SINCE["PutProvider.is_new"]
+    outcome = await submit(context, PutProvider(provider, is_new), body)
     return json_response(
         SavedProviderView(**asdict(_view(context, provider)), warning=warning), outcome.index
     )
+
+
+async def _is_retry(context: RequestContext, body: Body) -> bool:
+    key = context.idempotency_key()
+    return key is not None and await context.stored_outcome(key, body) is not None
 
 
 async def _check_issuer(context: RequestContext, issuer: str, *, is_new: bool) -> str | None:

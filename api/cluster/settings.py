@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.cluster.backups_kept import default_kept
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.endpoint import Parameter
@@ -50,7 +51,6 @@ class BackupScheduleBody(Struct, frozen=True, forbid_unknown_fields=True):
     """The backup schedule: the interval, the destination folder and the number of backups to keep."""
 
     every_minutes: Annotated[int, Meta(ge=MIN_BACKUP_MINUTES, le=MAX_BACKUP_MINUTES)]
-    keep: Annotated[int, Meta(ge=1, le=MAX_BACKUPS_KEPT, description="The number of backups to keep.")]
     folder: Annotated[
         str,
         Meta(
@@ -59,6 +59,10 @@ class BackupScheduleBody(Struct, frozen=True, forbid_unknown_fields=True):
             description="An absolute path on the current leader, or `s3://bucket/prefix`.",
         ),
     ]
+    keep: Annotated[
+        Annotated[int, Meta(ge=1, le=MAX_BACKUPS_KEPT)] | None,
+        Meta(description="The number of backups to keep. By default 28, or more if more were kept before."),
+    ] = None
 
 
 MailDomain = Annotated[str, Meta(max_length=253, examples=["example.org"])]
@@ -164,7 +168,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     max_body_bytes=2 * MAX_PART_BODY_BYTES,
     problems=("forbidden", "no-mail"),
     step_up="log",
-    example={"backups": {"every_minutes": 360, "keep": 28, "folder": "/var/backups/deskraft"}},
+    example={"backups": {"every_minutes": 360, "folder": "/var/backups/deskraft/scheduled"}},
 )
 async def change(context: RequestContext, body: SettingsBody) -> web.Response:
     """Omitted fields are unchanged. `backups` cannot be changed together with other fields."""
@@ -176,9 +180,10 @@ async def change(context: RequestContext, body: SettingsBody) -> web.Response:
         if rule is not None or sets_brand:
             reason = "cannot be combined with other settings: send those in a separate request"
             raise ApiError("invalid-body", errors=[("/backups", reason)])
-        schedule = (
-            OFF if backups is None else ScheduleBackups(backups.every_minutes, backups.keep, backups.folder)
-        )
+        schedule = OFF
+        if backups is not None:
+            keep = backups.keep or default_kept(state, backups.folder)
+            schedule = ScheduleBackups(backups.every_minutes, keep, backups.folder)
         await submit(context, schedule, body)
     elif sets_brand:
         name = None if body.organisation is UNSET else body.organisation.strip()

@@ -20,10 +20,15 @@ MAX_EXAMINED_EVENTS = 2_000  # The verdict examines this many events on each sid
 
 
 def sink_failure(state: State, sink: Sink, now_ms: int, node_id: str) -> FailureView | None:
-    """Return the failure of a sink that is disabled, or has failed for LASTING_MS. A paused sink has none."""
-    if sink.state == "paused":
+    """Return the failure of a sink that is disabled, waits after a restore, or has failed for LASTING_MS."""
+    if sink.waits_after_restore:
+        kind, since_ms, why = "sink-restored", 0, sink.why
+        remedy = (
+            f"If you still want it: deskraft sink resume {sink.id}; otherwise: deskraft sink remove {sink.id}"
+        )
+    elif sink.state == "paused":
         return None
-    if sink.state == "disabled":
+    elif sink.state == "disabled":
         kind, since_ms, why = "sink-disabled", _changed_at_ms(state, sink), sink.why
         remedy = f"Repair the receiver, then: deskraft sink resume {sink.id}"
     elif failing := _failing(state, sink, now_ms - LASTING_MS):

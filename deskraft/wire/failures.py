@@ -8,7 +8,7 @@ from deskraft.wire.cluster import FailureView
 
 BACKUP_PAGE = "docs/operating/runbook/backup-old.md"
 SEGMENT_PAGE = "docs/operating/runbook.md#no-node-has-an-intact-segment"
-SINK_KINDS = ("sink-failing", "sink-disabled")
+SINK_KINDS = ("sink-failing", "sink-disabled", "sink-restored")
 
 
 def combined(failures: Iterable[FailureView]) -> list[FailureView]:
@@ -37,6 +37,8 @@ def failure_text(failure: FailureView) -> str:
             what = f"delivery to {_sink_name(failure)} has failed{since}"
         case "sink-disabled":
             what = f"delivery to {_sink_name(failure)} has been disabled{since}"
+        case "sink-restored":
+            what = f"{_sink_name(failure)} waits after a restore"
         case "archive":
             what = f"{failure.node_id} can write no snapshot, and its journal has grown{since}"
         case _:
@@ -57,6 +59,8 @@ def _phrase(failure: FailureView) -> str:
             return f"delivery to {failure.host or failure.subject} fails"
         case "sink-disabled":
             return f"delivery to {failure.host or failure.subject} is disabled"
+        case "sink-restored":
+            return f"the webhook at {failure.host} waits after a restore"
         case "archive":
             return f"a damaged archive file blocks snapshots on {failure.node_id}"
     return f"{failure.subject} fails"

@@ -299,14 +299,14 @@ def restore_cluster(
     config: Config,
     key: RecoveryKey,
     *,
-    revoke_access: bool = False,
+    revoke_access: bool = True,
     choose_members: Callable[[Configuration, State], Config] | None = None,
     confirm: Callable[[Config, datetime], None] = lambda *_: None,
     permit_leap: Callable[[State], TimeLeap | None] = lambda _: None,
 ) -> Restored:
     """Restore a backup as a new cluster: create the data directories of all members in cluster.yml.
 
-    - `revoke_access` revokes the calendar feeds and kiosks in the backup.
+    - `revoke_access` revokes the calendar feeds and kiosks in the backup, and pauses its webhooks.
     - `choose_members` gets the backup's members and state, and returns the configuration to use in place of
       `config`.
     - `confirm` gets that configuration and the backup's time, and may raise an exception to stop before

@@ -1,20 +1,22 @@
-"""Reports the access rights that a restore brings back.
-
-They may have been revoked after the backup was made.
-"""
+"""The access rights in a backup, which may have been revoked after it was made. A restore lists them, and ends some."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from urllib.parse import urlsplit
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from deskraft.statemachine.accounts.users.rules import is_blocked
+from deskraft.statemachine.delivery.calendars.model import CalendarClosed
+from deskraft.statemachine.delivery.sinks.model import RESTORED
+from deskraft.statemachine.delivery.sinks.rules import make_room
+from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
 
 class RestoredAccess(Struct, frozen=True):
-    """Readable descriptions of the privileged accounts, feeds and kiosks.
+    """Readable descriptions of the privileged accounts, feeds, kiosks and webhooks that would deliver.
 
     Feeds and kiosks have secret URLs that work without a log-in.
     """
@@ -23,6 +25,7 @@ class RestoredAccess(Struct, frozen=True):
     staff: list[str]
     feeds: list[str]
     kiosks: list[str]
+    webhooks: list[str]
 
     def lines(self, *, revoked: bool) -> Iterator[str]:
         """Yield the lines of the report for the operator."""
@@ -32,19 +35,25 @@ class RestoredAccess(Struct, frozen=True):
             ("Staff", self.staff),
             (f"Calendar feeds{ended}", self.feeds),
             (f"Kiosks{ended}", self.kiosks),
+            (f"Webhooks{' (waiting)' if revoked else ''}", self.webhooks),
         ):
             yield f"{title}: {len(items)}"
             yield from (f"  {description}" for description in items)
         yield "Blocks, demotions and erasures made after the backup are undone: repeat them before you let people in."
-        if not revoked and (self.feeds or self.kiosks):
-            yield (
-                "These feeds and kiosks work again, even if they were removed later. "
-                "To end them all, delete the new folders and repeat with --revoke-access."
-            )
+        if not revoked:
+            if self.feeds or self.kiosks or self.webhooks:
+                yield "With --keep-access, these feeds, kiosks and webhooks work again, even if they were removed later."
+            return
+        if self.feeds:
+            yield "The bell tells these members that they need a new calendar link."
+        if self.kiosks:
+            yield "Give each kiosk (entrance screen) a new link: deskraft space kiosk add"
+        if self.webhooks:
+            yield "Resume each webhook that you still want: deskraft sink resume ID"
 
 
 def access_in(state: State) -> RestoredAccess:
-    """Return the administrators, staff, calendar feeds and kiosks in the state."""
+    """Return the administrators, staff, calendar feeds, kiosks and active webhooks in the state."""
     accounts = state.accounts
 
     def who(user_id: str) -> str:
@@ -69,7 +78,31 @@ def access_in(state: State) -> RestoredAccess:
             for kiosks in state.spaces.kiosks.values()
             for kiosk in kiosks.values()
         ),
+        # The rest of a webhook's URL may hold a secret.
+        webhooks=sorted(
+            f"{sink.id}: {urlsplit(sink.webhook.url).hostname} {sink.webhook.description}".rstrip()
+            for sink in state.outbox.sinks.values()
+            if sink.webhook is not None and sink.state == "active"
+        ),
     )
+
+
+def hold_webhooks(state: State) -> None:
+    """Pause the active webhooks until an administrator resumes them."""
+    for sink in tuple(state.outbox.sinks.values()):
+        if sink.webhook is not None and sink.state == "active":
+            state.outbox.put_sink(structs.replace(sink, state="paused", troubled_ms=0, why=RESTORED))
+
+
+def announce_ended_feeds(state: State, index: int, now_ms: int) -> None:
+    """Add an event at the restore's log index for each user who has a calendar feed. The bell shows these events.
+
+    Every release knows this event, so the backup's own release can run the restored cluster.
+    """
+    closings: list[Event] = [CalendarClosed(user_id, now_ms) for user_id in state.accounts.calendars]
+    events = list(enumerate(closings))
+    make_room(state, events, index)
+    state.feed.extend(index, events)
 
 
 def _place(space_id: str, seat_id: str) -> str:

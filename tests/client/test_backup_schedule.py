@@ -13,16 +13,13 @@ SCHEDULE = {"every_minutes": 360, "keep": 100, "folder": "/mnt/backups"}
 FAILURE = {"since": "2028-02-05T06:40:00Z", "why": "no room", "remedy": "Repair it"}
 
 
-@pytest.mark.parametrize(
-    ("stored", "option", "kept"), [(100, (), 100), (3, (), 28), (None, (), 28), (100, ("--keep", "5"), 5)]
-)
-def test_new_schedule_keeps_fewer_backups_only_if_told_so(shell, node, stored, option, kept):
-    node.on(f"GET {SETTINGS}", ok({"backups": stored and SCHEDULE | {"keep": stored}}))
+@pytest.mark.parametrize(("option", "kept"), [((), None), (("--keep", "5"), 5)])
+def test_schedule_without_keep_leaves_the_number_to_the_cluster(shell, node, option, kept):
     node.on(f"PATCH {SETTINGS}", ok({"backups": SCHEDULE}))
     shell("login", "admin")
     assert shell("cluster", "backups", "--every", "1h", "--to", "/mnt/backups", *option).exit_code == 0
     (request,) = node.asked(f"PATCH {SETTINGS}")
-    assert request.body["backups"]["keep"] == kept
+    assert request.body["backups"].get("keep") == kept
 
 
 def test_failures_are_named_once_and_do_not_fail_the_check(shell, trio):

@@ -57,7 +57,7 @@ async def test_cluster_set_up_without_init_restores_backup_with_old_secret_file(
 
 
 @pytest.mark.parametrize("revoke", [pytest.param(False, marks=pytest.mark.nightly), True])
-async def test_backup_restore_lists_access_grants_and_optionally_revokes_them(
+async def test_backup_restore_lists_access_grants_and_revokes_them_by_default(
     tmp_path: Path, revoke: bool
 ) -> None:
     backup, config = str(tmp_path / "all.backup"), ["--config", str(tmp_path / "cluster.yml")]
@@ -76,7 +76,7 @@ async def test_backup_restore_lists_access_grants_and_optionally_revokes_them(
         cluster.kill_all()
         shutil.rmtree(tmp_path / "data")
 
-        options = ["--secret-file", str(tmp_path / "secret"), *(["--revoke-access"] if revoke else [])]
+        options = ["--secret-file", str(tmp_path / "secret"), *([] if revoke else ["--keep-access"])]
         code, output = await run_deskraft(
             cluster, "cluster", "restore", backup, *config, *options, home=tmp_path
         )
@@ -86,11 +86,12 @@ async def test_backup_restore_lists_access_grants_and_optionally_revokes_them(
             and (
                 f"Administrators: 1\n  {ADMIN_LOGIN}\nStaff: 1\n  clerk: hq\n"
                 f"Calendar feeds{mark}: 1\n  {ADMIN_LOGIN}: hq, with names\nKiosks{mark}: 1\n  Lobby: hq\n"
+                f"Webhooks{' (waiting)' if revoke else ''}: 0\n"
                 "Blocks, demotions and erasures made after the backup are undone"
             )
             in output
         ), output
-        assert ("--revoke-access" in output) != revoke
+        assert ("--keep-access" in output) != revoke
         for node in cluster:
             node.start()
         await cluster.wait_until_ready()
@@ -99,6 +100,12 @@ async def test_backup_restore_lists_access_grants_and_optionally_revokes_them(
             for path in (feed.path, f"/api/v1/kiosks/{kiosk.key}"):
                 async with cluster.session.get(url + path) as answer:
                     assert answer.status == (404 if revoke else 200)
+        async with Client(cluster.urls) as client:
+            session = await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        bearer = {"Authorization": f"Bearer {session.access_token}"}
+        async with cluster.session.get(f"{cluster.urls[0]}/api/v1/me/inbox", headers=bearer) as answer:
+            items = (await answer.json())["items"]
+        assert [item["type"] for item in items] == ["deskraft.user.calendar-closed"] * revoke
 
 
 async def test_destroyed_cluster_is_restored_from_backup(tmp_path: Path) -> None:

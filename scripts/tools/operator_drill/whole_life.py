@@ -124,14 +124,16 @@ class Life:
         self._start_all(members, {})
 
     def restore(self) -> None:
-        """Take a backup, destroy all hosts, and restore the backup."""
+        """Take a backup, destroy all hosts, and restore the backup. A calendar link must not survive."""
+        self.type("deskraft calendar --new")
         self.type("deskraft cluster backup last.backup")
         members = self._kill_all()
         for node_id in members:
             shutil.rmtree(self._folder / node_id)
-        self.type(
+        report = self.type(
             "deskraft cluster restore last.backup --identity recovery.key --members stored --out members"
         )
+        expect("Calendar feeds (ended): 1" in report, f"the restore keeps the calendar link:\n{report}")
         self._start_all(members, {})
 
     def check(self) -> None:

@@ -49,8 +49,8 @@ class Cause(Enum):
     LAPSE = "Lapse of an unused account"
     ERASURE = "Erasure"
     LOG_OUT_ALL = "`deskraft user logout-all --tokens`"
-    RESTORE = "Restore"
-    REVOKE_ACCESS = "Restore with `--revoke-access`"
+    RESTORE = "Restore with `--keep-access`"
+    REVOKE_ACCESS = "Restore"
     RECOVER = "Recovery from a lost majority"
 
 
@@ -73,8 +73,8 @@ END, NEW, REV, PAU, NAR, DEL = (
 
 # fmt: off
 _ROWS = {
-    #                       pass- re-  not- log- fac- block list  demo- staff deac- lapse era- out- re-   revoke re-
-    #                       word  set  me   out  tors       block tion  loss  tiv.        sure all  store access cover
+    #                       pass- re-  not- log- fac- block list  demo- staff deac- lapse era- out- keep  re-    re-
+    #                       word  set  me   out  tors       block tion  loss  tiv.        sure all  acc.  store  cover
     Access.SESSION:        (END,  END, END, END, END, END,  END,  NAR,  NAR,  END,  END,  END, END, END,  END,   END),
     Access.STREAM:         (END,  END, END, END, END, END,  END,  END,  END,  END,  END,  END, END, END,  END,   END),
     Access.TOKEN:          (END,  END, END, END, END, END,  END,  NAR,  NAR,  END,  END,  END, END, END,  END,   END),
@@ -89,7 +89,7 @@ _ROWS = {
     Access.PUSH:           (NEW,  NEW, NEW, NEW, _,   NEW,  PAU,  _,    _,    NEW,  DEL,  DEL, _,   _,    _,     _),
     Access.SERVICE_SECRET: (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,    _,   END, END,  END,   END),
     Access.KIOSK:          (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,    _,   _,   _,    END,   _),
-    Access.WEBHOOK:        (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,    _,   _,   _,    _,     _),
+    Access.WEBHOOK:        (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,    _,   _,   _,    PAU,   _),
 }
 # fmt: on
 

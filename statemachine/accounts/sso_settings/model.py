@@ -51,9 +51,10 @@ class SsoSettings(Record, frozen=True):
 
 
 class PutProvider(Record, frozen=True, tag=140):
-    """Add a provider, or replace its settings."""
+    """Add a provider, or replace its settings. With `is_new`, a taken id is refused."""
 
     provider: Provider
+    is_new: bool = False
 
 
 class RemoveProvider(Record, frozen=True, tag=141):

@@ -53,6 +53,8 @@ def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if tables.sso.is_removed(provider.id):
         return context.refuse("busy")
     before = tables.sso.providers.get(provider.id)
+    if before is not None and command.is_new:
+        return context.refuse("provider-id-taken")
     if before is None and len(tables.sso.providers) >= MAX_PROVIDERS:
         return context.refuse("too-many-providers")
     if before is not None and before.issuer != provider.issuer:

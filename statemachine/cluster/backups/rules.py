@@ -25,6 +25,7 @@ from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 OFF = ScheduleBackups(every_minutes=0, keep=0, folder="")
+_AUDITED = re.compile(r"every (\d+) minutes to (.*), (\d+) kept", re.DOTALL)
 
 
 @rule(ScheduleBackups, step_up=True, grows=False)
@@ -71,3 +72,10 @@ def _schedule(tables: Tables, context: ApplyContext, actor_id: str, command: Sch
     )
     audit.record(tables, context.index, position, actor_id, what, "", detail)
     return Outcome("ok", context.index, position)
+
+
+def audited_schedules(tables: Tables) -> list[BackupSchedule]:
+    """Return the schedules that the audit log still has, oldest first."""
+    details = (record.detail for record in tables.audit if record.what == "backups-scheduled")
+    matches = filter(None, map(_AUDITED.fullmatch, details))
+    return [BackupSchedule(int(match[1]), int(match[3]), match[2]) for match in matches]

@@ -12,6 +12,7 @@ Chat = Literal["", "slack", "mattermost", "teams", "telegram"]
 SinkKind = Literal["mail", "webhook", "broker", "push", "syslog", "security-broker"]
 # "paused" is set by an administrator; "disabled" means that the receiver reported that it is permanently gone.
 SinkState = Literal["active", "paused", "disabled"]
+RESTORED = "it comes from a backup, and may have been deleted since"  # Why a restore pauses a webhook.
 SinkAct = Literal[
     "opened",
     "created",
@@ -83,7 +84,7 @@ class Sink(Record, frozen=True, tag="sink"):
     - `cursor`: every event up to this position was delivered, filtered out, queued for retry or stored as a dead letter.
     - `turn`: incremented by every `Settle` command, so that a delivery runner with stale state cannot settle.
     - `troubled_ms`: since when the whole sink has been unreachable; 0 if it is reachable.
-    - `why`: the last reason why the sink was unreachable, or why it was disabled.
+    - `why`: the last reason why the sink was unreachable, why it was disabled, or RESTORED.
     - `delivered`, `missed`, `dropped`: counters that only grow. Missed events were evicted from the feed before delivery;
       dropped events are dead letters beyond the limit.
     """
@@ -101,6 +102,11 @@ class Sink(Record, frozen=True, tag="sink"):
     delivered: int = 0
     missed: int = 0
     dropped: int = 0
+
+    @property
+    def waits_after_restore(self) -> bool:
+        """Whether a restore has paused this webhook, and no administrator has resumed it."""
+        return self.state == "paused" and self.why == RESTORED
 
 
 class Letters(Record, frozen=True, tag="letters"):

@@ -226,3 +226,14 @@ async def test_sso_login_may_exceed_normal_request_timeout(replica, request_seco
         idp.delays = {"/token_endpoint": seconds, "/userinfo_endpoint": seconds}
         async with serving(replica, 1.5) as node:
             assert await Visitor(node).log_in() == "ok"
+
+
+async def test_adding_a_provider_with_a_taken_id_is_refused_but_a_retry_is_not(node, idp):
+    await idp.configure()
+    admin, providers = await node.admin(), node.replica.state.sso.providers
+    before = providers["corp"]
+    body = {"name": "Other", "issuer": before.issuer, "client_id": "other", "is_new": True}
+    await expect_problem(await node.put(f"{SSO}/providers/corp", body, admin), 409, "provider-id-taken")
+    assert providers["corp"] == before
+    for key, status in ("first", 200), ("first", 200), ("second", 409):
+        assert (await node.put(f"{SSO}/providers/other", body, admin, Idempotency_Key=key)).status == status

@@ -139,7 +139,7 @@ async def test_backup_restore_lists_who_has_access_and_can_revoke_calendar_and_k
     key = (await expect_ok(await node.post(KIOSKS, {"name": "Lobby"}, clerk), 201))["key"]
     lines = list(access_in(node.replica.state).lines(revoked=False))
     assert lines[1:8:2] == ["  admin", "  alice: hq", "  alice: hq, with names", "  Lobby: hq"]
-    assert "--revoke-access" in lines[-1]
+    assert "--keep-access" in lines[-1]
     revoke_all(node.replica.state, Cause.REVOKE_ACCESS)
     assert [(await node.get(path)).status for path in (feed["path"], f"/api/v1/kiosks/{key}")] == [404, 404]
 

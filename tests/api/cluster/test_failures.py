@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from deskraft.api.app import SERVICES
 from deskraft.client.doctor import Examined, Node, findings
 from deskraft.client.models import Diagnosis
+from deskraft.node.storage.restored_access import access_in, hold_webhooks
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.delivery.sinks.model import HoldBack
@@ -181,3 +182,20 @@ async def test_damage_that_blocks_snapshots_is_reported_unless_a_peer_mends_it(
     assert [("give-up-segment 4" in failure["remedy"], failure["kind"]) for failure in reported] == [
         (True, "archive")
     ] * count
+
+
+async def test_restored_webhook_is_reported_until_it_is_resumed(webhook_node):
+    node, state = webhook_node, webhook_node.replica.state
+    sink_id = await add_webhook_sink(node)
+    await open_mail_sink(node)
+    assert access_in(state).webhooks == [f"{sink_id}: {HOOK_HOST}"]
+    hold_webhooks(state)
+    assert {sink.id: sink.state for sink in state.outbox.sinks.values()} == {
+        sink_id: "paused",
+        "mail": "active",
+    }
+    assert await failures(node) == [("sink-restored", sink_id)]
+    (finding,) = await sink_findings(node)
+    assert f"at {HOOK_HOST} waits after a restore" in finding
+    await act(node, sink_id, "resume")
+    assert await failures(node) == []

@@ -55,3 +55,33 @@ async def test_invalid_backup_setting_is_rejected_with_json_pointer_to_field(
     answer = await node.patch(PATH, {"backups": NIGHTLY | wrong}, await node.admin())
     problem = await expect_problem(answer, 422, "invalid-body")
     assert [each["pointer"] for each in problem["errors"]] == [pointer]
+
+
+@pytest.mark.parametrize(
+    ("earlier", "kept"),
+    [
+        ([], 28),
+        ([{"keep": 3}], 28),
+        ([{"keep": 365}], 365),
+        ([{"keep": 365}, None], 365),
+        ([{"keep": 365, "folder": "/elsewhere"}, None], 365),
+        ([{"keep": 365}, {"keep": 3, "folder": "/elsewhere"}], 365),
+        ([{"keep": 365}, {"keep": 40}, None], 40),
+    ],
+)
+async def test_schedule_without_a_number_keeps_no_fewer_backups_than_before(node, earlier, kept):
+    admin = await node.admin()
+    for change in earlier:
+        assert (await node.patch(PATH, {"backups": change and NIGHTLY | change}, admin)).ok
+    answer = await node.patch(PATH, {"backups": {"every_minutes": 60, "folder": NIGHTLY["folder"]}}, admin)
+    assert (await answer.json())["backups"]["keep"] == kept
+
+
+async def test_schedule_needs_a_number_if_the_earlier_one_has_left_the_audit_log(node):
+    admin, audit = await node.admin(), node.replica.state.audit
+    for schedule in NIGHTLY, None:
+        assert (await node.patch(PATH, {"backups": schedule}, admin)).ok
+    while len(audit):
+        audit.evict_one()
+    answer = await node.patch(PATH, {"backups": {"every_minutes": 60, "folder": "/backups"}}, admin)
+    await expect_problem(answer, 422, "invalid-body")

@@ -30,8 +30,13 @@ class Siem:
 
     async def deliver(self, serve: Callable[[socket.socket], None]) -> Result:
         """Send one record to a server that passes its connection to `serve`."""
+        (result,) = await self.deliver_each(serve)
+        return result
 
-        def accept() -> None:
+    async def deliver_each(self, *serves: Callable[[socket.socket], None]) -> list[Result]:
+        """Send one record for each of `serves`, through one transport."""
+
+        def accept(serve: Callable[[socket.socket], None]) -> None:
             with listener.accept()[0] as plain:
                 plain.settimeout(BOUND_SECONDS)
                 serve(plain)
@@ -39,8 +44,10 @@ class Siem:
         with socket.create_server(("127.0.0.1", 0)) as listener:
             transport = syslog.SyslogTransport("demo", Syslog(*listener.getsockname(), self.files))
             delivery = Delivery(None, (1, 0), None, CLOUD, 1, 0, None)
-            result, _ = await asyncio.gather(transport.deliver(delivery), asyncio.to_thread(accept))
-        return result
+            return [
+                (await asyncio.gather(transport.deliver(delivery), asyncio.to_thread(accept, serve)))[0]
+                for serve in serves
+            ]
 
 
 @pytest.fixture
@@ -114,3 +121,21 @@ async def test_record_waits_if_the_server_closes_with_the_end_of_its_handshake(s
     result = await siem.deliver(serve)
     assert isinstance(result, Retry) and result.away
     assert "closes the connection early" in result.why
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+async def test_record_is_repeated_if_a_server_omits_its_usual_close_notify(
+    siem: Siem, version: ssl.TLSVersion
+) -> None:
+    def abrupt(plain: socket.socket) -> None:
+        with siem.context.wrap_socket(plain, server_side=True) as secure:
+            read_to_end(secure)
+
+    def orderly(plain: socket.socket) -> None:
+        with siem.context.wrap_socket(plain, server_side=True) as secure:
+            read_to_end(secure)
+            secure.unwrap()
+
+    siem.context.maximum_version = version
+    results = await siem.deliver_each(abrupt, abrupt, orderly, abrupt, abrupt, orderly)
+    assert [type(result) for result in results] == [Delivered] * 3 + [Retry] * 2 + [Delivered]

@@ -132,7 +132,7 @@ async function edit(now, presets = []) {
           groups.map((each, at) => [each.id, mapped[at].value]).filter(([, name]) => name),
         ),
       };
-      return await api.put(`${PATH}/providers/${id}`, body);
+      return await api.put(`${PATH}/providers/${id}`, now.id ? body : { ...body, is_new: true });
     },
   });
 }

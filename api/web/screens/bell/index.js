@@ -19,6 +19,7 @@ const TYPES = [
   "deskraft.booking",
   "deskraft.waitlist",
   "deskraft.meeting",
+  "deskraft.user.calendar-closed",
   "deskraft.user.colleague-booked",
   "deskraft.user.requests-waiting",
   "deskraft.user.applicants-waiting",
@@ -87,6 +88,7 @@ function draw() {
 /** Return the address that a notification leads to, or null. */
 function linkOf({ type, data }) {
   if (type === "user.applicants-waiting") return hash("admin/sso");
+  if (type === "user.calendar-closed") return hash("history", { show: "calendar" });
   if (type === "user.rows-held") return hash("admin/import");
   return data.booking_id && type !== "user.colleague-booked"
     ? hash("booking", { id: data.booking_id })
@@ -98,7 +100,7 @@ function textOf({ type, data, title, name, others }) {
   const space = spaceName(data.space_id);
   const key = type === "meeting.declined" && name ? "bell.declinedBy" : `bell.told.${type}`;
   const what = translate(key, { count: data.waiting, space, who: name });
-  if ("waiting" in data) return what;
+  if ("waiting" in data || !data.space_id) return what;
   const hasReason = ["booking.cancelled", "booking.declined"].includes(type) && data.reason;
   return [
     `${what}: ${title ? `${title}, ` : ""}${placeName(data)}.`,

@@ -23,7 +23,7 @@ export async function readSinkFailures() {
   return (verdict?.failures ?? []).filter(isOfSink);
 }
 
-const isOfSink = ({ kind }) => kind === "sink-failing" || kind === "sink-disabled";
+const isOfSink = ({ kind }) => kind.startsWith("sink-");
 
 /**
  * Build a notice for each failure: what has stopped, what to do, and last the technical cause. With `hasLinks`, a

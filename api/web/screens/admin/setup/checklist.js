@@ -10,7 +10,7 @@ import { href, t } from "../common.js";
 import { SMTP_EXAMPLE } from "../mails.js";
 
 const FOLDED = "checklist-folded";
-const BACKUPS = "deskraft cluster backups --every 6h --keep 28 --to /var/backups/deskraft/scheduled";
+const BACKUPS = "deskraft cluster backups --every 6h --to /var/backups/deskraft/scheduled";
 
 /** Fetch all spaces, the ids of spaces that any self-registered user could book without limit, and the cluster's setup status. */
 export async function readProgress() {
