@@ -127,22 +127,39 @@ class Rooms:
         body = {"attendees": list(attendees), "language": language}
         return await self._client.send("PUT", _attendees_path(booking_id), body, Booking, key=key)
 
+    async def edit_attendees(
+        self,
+        booking_id: str,
+        *,
+        add: Sequence[Invitee] = (),
+        remove: Sequence[Invitee] = (),
+        language: str = "en",
+        key: str | None = None,
+    ) -> Booking:
+        """Add and remove attendees of a meeting; everybody else stays. Raises Refused as `set_attendees` does."""
+        body = {"add_attendees": list(add), "remove_attendees": list(remove), "language": language}
+        return await self._client.send("PATCH", _attendees_path(booking_id), body, Booking, key=key)
+
     async def change_series(
         self,
         series_id: str,
         *,
         subject: str | None = None,
         attendees: Sequence[Invitee] | None = None,
+        add: Sequence[Invitee] = (),
+        remove: Sequence[Invitee] = (),
         from_booking_id: str | None = None,
         language: str = "en",
         key: str | None = None,
     ) -> Series:
         """Set the title or the attendees on all remaining dates of a recurring meeting; None leaves that value unchanged.
-        Raises Refused as `set_attendees` does.
+        `add` and `remove` change each date's own list, and `attendees` replaces every list. Raises Refused as `set_attendees` does.
         """
         fields = {
             "subject": subject,
             "attendees": None if attendees is None else list(attendees),
+            "add_attendees": list(add) or None,
+            "remove_attendees": list(remove) or None,
             "from_booking_id": from_booking_id,
             "language": language,
         }
@@ -175,6 +192,7 @@ class BlockingRooms(Blocking):
     book = call(Rooms.book)
     book_series = call(Rooms.book_series)
     set_attendees = call(Rooms.set_attendees)
+    edit_attendees = call(Rooms.edit_attendees)
     change_series = call(Rooms.change_series)
     decline = call(Rooms.decline)
     invitations = call(Rooms.invitations)

@@ -2,6 +2,7 @@
 
 - A booking counts on the local day on which it starts. Its minutes and its person count on each day that it overlaps.
 - A booking that was cancelled after its start counts for the time that it ran.
+- A stay that staff moved to another seat counts as one booking, on its first seat. Each seat gets its own minutes.
 - Each minute of a seat counts once: a walk-in is not credited with the part of the slot that the previous user occupied.
 - Bookings cancelled unused are counted separately, and so are no-shows (bookings released for lack of a check-in).
 - Bookings that staff has not approved are not counted.
@@ -30,7 +31,7 @@ from itertools import compress
 from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo
 
-from deskraft.node.archive.columns import BATCH_ROWS, NO_PERSON, Batch, batches_of, person_key
+from deskraft.node.archive.columns import BATCH_ROWS, CONTINUES, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
 from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
 from deskraft.node.seat_usage import read_usage, runs_of, sliced
@@ -125,10 +126,11 @@ class _Sum:
         self.others.update(other.others)
 
     def figures(self) -> Figures:
-        bookings, median = self.leads.total(), None
+        leads = Counter({lead: count for lead, count in self.leads.items() if not lead & CONTINUES})
+        bookings, median = leads.total(), None
         left = (bookings + 1) // 2
-        for median in sorted(self.leads):
-            if (left := left - self.leads[median]) <= 0:
+        for median in sorted(leads):
+            if (left := left - leads[median]) <= 0:
                 break
         cancelled, no_shows = self.others["cancelled"], self.others["released"]
         anonymised = NO_PERSON in self.people
@@ -156,7 +158,7 @@ class _Parts:
             return parts[(seat_id if by == "seat" else "" if details is None else details.zone,)]
 
         def of_lead(hours: int) -> _Part:
-            return parts[(next((name for limit, name in LEADS if hours < limit), LATER),)]
+            return parts[(next((name for limit, name in LEADS if hours & ~CONTINUES < limit), LATER),)]
 
         self.by_keys, self._by = parts, by
         self._of_start, self._of_lead = cache(of_start), cache(of_lead)
@@ -251,12 +253,12 @@ async def all_batches(
     ]
     approved = {booking.id: approved_booking(state, booking) or booking for booking in changing}
     for batch in batches_of(
-        _with_person(booking) for booking in approved.values() if booking.space_id in ranges
+        _with_person(state, booking) for booking in approved.values() if booking.space_id in ranges
     ):
         yield batch
     async for bookings in scan(state, archive, ranges, segment_of(view.rows)):
         counted = (booking for booking in bookings if booking.id not in approved)
-        for batch in batches_of(map(_with_person, counted)):
+        for batch in batches_of(_with_person(state, booking) for booking in counted):
             yield batch
     if archive is not None and segment_of(view.rows):
         async for batch in archive.batches(view, ranges):
@@ -278,8 +280,10 @@ def confirmed_time(state: State, batch: Batch, span: Span) -> Iterator[tuple[int
             yield person, is_room[seat], minutes
 
 
-def _with_person(booking: Booking) -> tuple[Booking, str]:
-    return booking, booking.id if booking.user_id == GUEST else booking.user_id
+def _with_person(state: State, booking: Booking) -> tuple[Booking, str]:
+    if booking.id in state.bookings.continuations:
+        booking = state.bookings.full(booking)
+    return booking, state.bookings.stay_id(booking.id) if booking.user_id == GUEST else booking.user_id
 
 
 async def _add_fixed_desks(state: State, span: Span, taken: dict[str, int], parts: _Parts) -> None:

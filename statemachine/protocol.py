@@ -43,6 +43,7 @@ from deskraft.statemachine.accounts.user_limits.model import UserLimitCommand, U
 from deskraft.statemachine.accounts.users.model import UserCommand, UserEvent
 from deskraft.statemachine.booking.approval.model import ApprovalCommand, ApprovalEvent
 from deskraft.statemachine.booking.assignments.model import AssignmentCommand, AssignmentEvent
+from deskraft.statemachine.booking.attendee_edits.model import EditAttendees
 from deskraft.statemachine.booking.baskets.model import BasketCommand
 from deskraft.statemachine.booking.bookings.model import BookingCommand, BookingEvent
 from deskraft.statemachine.booking.checkin.model import CheckinCommand, CheckinEvent
@@ -111,6 +112,7 @@ Command = (
     | PassCommand
     | SeriesCommand
     | RoomCommand
+    | EditAttendees
     | WaitlistCommand
     | BackupCommand
     | OrganisationCommand

@@ -13,6 +13,7 @@ from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.archive.results import archived_result
 from deskraft.statemachine.archive.rows import booking_of, series_of
 from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.attendee_edits.model import EditAttendees
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
 from deskraft.statemachine.booking.bookings.store import with_details
@@ -99,7 +100,7 @@ async def _resolved(replica: Replica, user: User, command: Command | None, outco
     if isinstance(command, ChangeSeries):
         await visible_series(replica, user, command.series_id)
         return replace(outcome, code="booking-completed")
-    if isinstance(command, SetAttendees):
+    if isinstance(command, SetAttendees | EditAttendees):
         await visible_booking(replica, user, command.booking_id)
         return replace(outcome, code="booking-completed")
     if not isinstance(

@@ -19,7 +19,7 @@ from msgspec import msgpack
 
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.rows import Facts
-from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.model import Booking, FullBooking
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.record import CELL_MS
 
@@ -27,6 +27,8 @@ COUNTED = ("confirmed", "cancelled", "released")
 BATCH_ROWS = 4_096  # Aggregating a batch of this size takes about a millisecond.
 HOUR_MS = 3_600_000
 NO_PERSON = 0
+# This bit in `leads` marks a booking that continues a stay. It adds time, but the stay's first part counts as the booking.
+CONTINUES = 1 << 31
 _TYPES = "IIIIq"  # The `array` type codes of a `Batch`'s five columns.
 
 
@@ -80,10 +82,15 @@ def batches_of(bookings: Iterable[tuple[Booking | Facts, str]]) -> Iterator[Batc
     for booking, user_id in bookings:
         if booking.status in COUNTED:
             start = booking.start_cell
-            lead = max(0, start * CELL_MS - booking.created_at_ms) // HOUR_MS
+            began = booking.began_cell if isinstance(booking, (FullBooking, Facts)) else 0
+            lead = max(0, (began or start) * CELL_MS - booking.created_at_ms) // HOUR_MS
             status, cells = booking.status, booking.end_cell - start
             if status == "cancelled" and (used := used_cells(booking)):
                 status, cells = "confirmed", used
+            if began:
+                if status == "cancelled":
+                    continue
+                lead |= CONTINUES
             kinds[booking.space_id, status].append((start, booking.seat_id, cells, lead, person_key(user_id)))
     for kind, rows in kinds.items():
         rows.sort(key=itemgetter(0))

@@ -280,13 +280,17 @@ def _cancelled(event: BookingCancelled) -> PublicEvent:
 def _moved(event: BookingMoved) -> PublicEvent:
     before = event.before
     taken = [
-        _state_of(booking, "taken") for booking in (event.approved, event.booking) if booking is not None
+        _state_of(booking, "taken")
+        for booking in (event.earlier, event.approved, event.booking)
+        if booking is not None
     ]
     public = seat_states(*_freed(*event.freed, before), *taken)
     spaces = tuple(dict.fromkeys((before.space_id, event.booking.space_id)))
     more: Data = {"before": _place_of(before), "by_user_id": event.by_user_id or None}
     if event.cause:
         more |= {"cause": event.cause, "reason": event.reason}
+    if event.earlier is not None:
+        more["earlier"] = {"id": event.earlier_id, **_place_of(event.earlier)}
     return _booking_event("moved", event, public, more, spaces)
 
 

@@ -42,6 +42,7 @@ class Facts(Record, frozen=True):
     status: Literal[BookingStatus, "series"]
     created_at_ms: int
     cancelled_at_ms: int
+    began_cell: int = 0  # As in the booking's `Continuation`; 0 if it has none.
 
 
 class Personal(Record, frozen=True):
@@ -106,6 +107,7 @@ def booking_of(row: Row) -> FullBooking | None:
         personal.revision,
         personal.details,
         personal.steps,
+        facts.began_cell,
     )
 
 

@@ -120,6 +120,8 @@ def _archive_booking(tables: Tables, booking: Booking, secret: bytes, reached: d
         tables.occupancy.drop_archived(booking)
     _keep_usage(tables, booking)
     facts = _facts(booking)
+    if booking.id in bookings.continuations:
+        facts = replace(facts, began_cell=bookings.stay_start(booking))
     personal = Personal(
         _salt(tables, secret),
         position,

@@ -30,8 +30,9 @@ def lost_ranges(tables: Tables, booking: Booking, closed_ms: int = 0, *, revoked
     """
     if tables.version < gates.LOST_TIME:
         return []
-    start, end = booking.start_cell, booking.end_cell
+    start, end = tables.bookings.stay_start(booking), booking.end_cell
     whole = (1 << end - start) - 1
+    on_earlier_seats = booking.start_cell - start  # Only the recorded loss counts in these cells.
 
     def since(at_ms: int) -> int:
         return whole & -1 << slot_start(tables, booking, at_ms) - start
@@ -42,8 +43,12 @@ def lost_ranges(tables: Tables, booking: Booking, closed_ms: int = 0, *, revoked
         for first, last in payment.lost:
             if (low := max(first, start)) < (high := min(last, end)):
                 cells |= ((1 << high - low) - 1) << low - start
-    cells |= _closed_cells(tables, booking, whole) & since(closed_ms or revoked_ms)
-    cells |= tables.occupancy.out_cells(booking.space_id, booking.seat_id, start, end)
+    closed = _closed_cells(tables, booking, whole >> on_earlier_seats)
+    cells |= closed << on_earlier_seats & since(closed_ms or revoked_ms)
+    cells |= (
+        tables.occupancy.out_cells(booking.space_id, booking.seat_id, booking.start_cell, end)
+        << on_earlier_seats
+    )
     if revoked_ms:
         cells |= since(revoked_ms)
     ranges = []
@@ -86,14 +91,14 @@ def is_disrupted(tables: Tables, booking: Booking, now_ms: int) -> bool:
 
 def slot_start(tables: Tables, booking: Booking, at_ms: int) -> int:
     """Return the first cell of the booking's slot that contains `at_ms`, or the booking's start if `at_ms` is earlier."""
-    step = tables.spaces.by_id[booking.space_id].slot_cells
-    return booking.start_cell + max(0, at_ms // CELL_MS - booking.start_cell) // step * step
+    step, began = tables.spaces.by_id[booking.space_id].slot_cells, tables.bookings.stay_start(booking)
+    return max(booking.start_cell, began + (at_ms // CELL_MS - began) // step * step)
 
 
 def slot_end(tables: Tables, booking: Booking, at_ms: int) -> int:
     """Return the first slot boundary of the booking at or after `at_ms`, as a cell."""
-    step = tables.spaces.by_id[booking.space_id].slot_cells
-    return booking.start_cell - (booking.start_cell * CELL_MS - at_ms) // (step * CELL_MS) * step
+    step, began = tables.spaces.by_id[booking.space_id].slot_cells, tables.bookings.stay_start(booking)
+    return began - (began * CELL_MS - at_ms) // (step * CELL_MS) * step
 
 
 def _closed_cells(tables: Tables, booking: Booking, whole: int) -> int:

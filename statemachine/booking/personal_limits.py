@@ -55,6 +55,7 @@ class Change:
         "actor_id",
         "approved",
         "context",
+        "earlier_cells",
         "end",
         "gained",
         "had",
@@ -93,10 +94,12 @@ class Change:
             self.pending_items.append((item.booking_id, item.space_id, *range_of(item)))
         self.start, self.end = range_of(want)
         self.leaving_id = ""
+        self.earlier_cells = 0  # The time that the changed booking's stay has spent on other seats.
         self.had: Sequence[Range] = ()  # The times that the changed booking holds in the requested space.
         self.gained: list[Range] = [(self.start, self.end)]
         if leaving is not None:
             self.leaving_id = leaving.id
+            self.earlier_cells = leaving.start_cell - tables.bookings.stay_start(leaving)
             self.had = _times_held(tables, leaving, want)
             for held in self.had:
                 self.gained = _without(self.gained, *held)
@@ -132,8 +135,15 @@ class Change:
                 )
         if not places:
             return places
+        stay_id = self.tables.bookings.stay_id  # The parts of a stay count as one booking.
+        is_continued = (
+            self.want.booking_id in self.tables.bookings.continuations
+        )  # It changes, or is restored.
+        own_id = stay_id(self.want.booking_id if is_continued else self.leaving_id)
         return [
-            other for other in places if other[2] < last and first < other[3] and other[0] != self.leaving_id
+            (stay_id(name), space_id, start, end)
+            for name, space_id, start, end in places
+            if start < last and first < end and stay_id(name) != own_id
         ]
 
     def fixed_desks(self) -> list[tuple[str, int]]:
@@ -268,7 +278,9 @@ def most_minutes(
         bounds.append(max(own_cells * CELL_MINUTES, limit - other_cells * CELL_MINUTES))
     if policy.longest_minutes:
         held_cells = 0 if leaving is None else leaving.end_cell - leaving.start_cell
-        bounds.append(max(held_cells * CELL_MINUTES, policy.longest_minutes))
+        bounds.append(
+            max(held_cells * CELL_MINUTES, policy.longest_minutes - change.earlier_cells * CELL_MINUTES)
+        )
     return min(bounds, default=None)
 
 
@@ -295,7 +307,9 @@ def _too_long(change: Change) -> LimitViolation | None:
     policy, cells = change.policy, change.end - change.start
     most = (policy.longest_minutes, policy.daily_minutes, policy.weekly_minutes, policy.monthly_minutes)
     longest = policy.longest_minutes if change.user_id in NOBODY else min(filter(None, most), default=0)
-    if 0 < longest < cells * CELL_MINUTES and all(cells > end - start for start, end in change.had):
+    if 0 < longest < (change.earlier_cells + cells) * CELL_MINUTES and all(
+        cells > end - start for start, end in change.had
+    ):
         return "too-long", Limit(longest)
     return None
 

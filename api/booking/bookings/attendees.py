@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Annotated, Literal
 
 from msgspec import Meta
+from msgspec.structs import replace
 
 from deskraft.api.auth.person_lookup import known_to
 from deskraft.api.auth.request_context import RequestContext
@@ -14,9 +15,15 @@ from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.api.core.views.people import tidy_name
 from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
 from deskraft.statemachine.accounts.addresses import owner_of
+from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit
+from deskraft.statemachine.booking.attendee_edits.rules import edited
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
-from deskraft.statemachine.booking.rooms.rules import identity_of
+from deskraft.statemachine.booking.rooms.rules import identity_of, listed_in
+from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_GUEST_CHARS
+from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 
 
 class AttendeeBody(Body, frozen=True, omit_defaults=True):
@@ -51,12 +58,83 @@ class AttendeesBody(Body, frozen=True, omit_defaults=True):
     language: GuestLanguage = "en"
 
 
+Added = Annotated[
+    tuple[AttendeeBody, ...],
+    Meta(max_length=MAX_ATTENDEES, description="The people to invite, unless they are on the list already."),
+]
+Removed = Annotated[
+    tuple[AttendeeBody, ...],
+    Meta(
+        max_length=MAX_ATTENDEES,
+        description="The people to take off the list, if they are on it: "
+        "by `user_id`, by `email`, or by `name` for a guest without an address.",
+    ),
+]
+
+
+class AttendeeEditBody(Body, frozen=True, omit_defaults=True):
+    """Additions to the attendees, and removals. Everybody else stays on the list."""
+
+    add_attendees: Added = ()
+    remove_attendees: Removed = ()
+    language: GuestLanguage = "en"
+
+
+def edit_of(
+    context: RequestContext, body: AttendeeEditBody, organiser_id: str, booking_ids: Sequence[str]
+) -> AttendeeEdit:
+    """Convert the request's additions and removals for a command. Raises `ApiError`."""
+    state = context.services.replica.state
+    removed = list(map(_invitee_of, body.remove_attendees))
+    if errors := [
+        (f"/remove_attendees/{number}", "must have either user_id, or email or name")
+        for number, person in enumerate(removed)
+        if bool(person.user_id) == bool(person.email or person.name)
+    ]:
+        raise ApiError("invalid-body", errors=errors)
+    removed = list(dict.fromkeys(removed + _one_per_mailbox(context, removed, organiser_id, booking_ids)))
+    added = invitations_of(
+        context, body.add_attendees, body.language, organiser_id, booking_ids, field="add_attendees"
+    )
+    # A member who is already invited as a guest stays a guest, and so gets no second invitation.
+    leaving = set(map(identity_of, removed))
+    as_guests = {
+        owner.id: Invitee(name=guest.name, email=guest.email)
+        for booking_id in booking_ids
+        for key, guest in listed_in(state.meetings.by_booking.get(booking_id)).items()
+        if guest.email and key not in leaving and (owner := owner_of(state, guest.email))
+    }
+    invitees = tuple(as_guests.get(invitee.user_id, invitee) for invitee in added.invitees)
+    return AttendeeEdit(replace(added, invitees=invitees, network=_network_of(context)), tuple(removed))
+
+
+def as_one_list(state: State, bookings: Sequence[Booking], edit: AttendeeEdit) -> Invitations | None:
+    """Return the list that the edit gives to all these bookings, if the cluster's rules have no edits yet.
+
+    Return None if the edit itself must be sent. Older rules refuse it, and so keep the lists that differ.
+    """
+    if state.version >= SINCE["AttendeeEdit"] or not bookings:
+        return None
+    lists = [edited(state, ApplyContext(0, state.now_ms), booking, edit) for booking in bookings]
+    distinct = {frozenset(map(identity_of, people.invitees)) for people in lists}
+    return lists[0] if len(distinct) == 1 else None
+
+
+def _invitee_of(body: AttendeeBody) -> Invitee:
+    return Invitee(body.user_id or "", tidy_name(body.name or ""), (body.email or "").strip())
+
+
+def _network_of(context: RequestContext) -> str:
+    return context.services.throttle.name_of_client(context.client.address)
+
+
 def invitations_of(
     context: RequestContext,
     bodies: Sequence[AttendeeBody],
     language: Literal["en", "ru"],
     organiser_id: str,
     booking_ids: Sequence[str] = (),
+    field: str = "attendees",
 ) -> Invitations:
     """Convert the request's attendees into `Invitations` for a command.
 
@@ -67,24 +145,20 @@ def invitations_of(
     errors: list[tuple[str, str]] = []
     seen: set[tuple[str, str, str]] = set()
     for number, body in enumerate(bodies):
-        invitee = Invitee(
-            user_id=body.user_id or "",
-            name=tidy_name(body.name or ""),
-            email=(body.email or "").strip(),
-        )
+        invitee = _invitee_of(body)
         key = invitee.user_id, invitee.email.lower(), "" if invitee.email else invitee.name
         if (error := _validation_error(invitee, organiser_id)) is not None:
-            field, message = error
-            errors.append((f"/attendees/{number}{field}", message))
+            part, message = error
+            errors.append((f"/{field}/{number}{part}", message))
         elif key in seen:
-            errors.append((f"/attendees/{number}", "is listed twice"))
+            errors.append((f"/{field}/{number}", "is listed twice"))
         seen.add(key)
         invitees.append(invitee)
     if errors:
         raise ApiError("invalid-body", errors=errors)
     invitees = _one_per_mailbox(context, invitees, organiser_id, booking_ids)
     sends_email = any(invitee.email for invitee in invitees)
-    network = context.services.throttle.name_of_client(context.client.address) if sends_email else ""
+    network = _network_of(context) if sends_email else ""
     return Invitations(tuple(invitees), language, network)
 
 

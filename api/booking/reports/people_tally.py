@@ -9,7 +9,7 @@ from datetime import date
 
 from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.transport.pacing import paced
-from deskraft.node.archive.columns import HOUR_MS, NO_PERSON, Batch, person_key
+from deskraft.node.archive.columns import CONTINUES, HOUR_MS, NO_PERSON, Batch, person_key
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_statistics import Span, all_batches, confirmed_time
 from deskraft.statemachine.booking.passes.model import LedgerLine
@@ -78,7 +78,7 @@ class PeopleTally:
         ):
             created_ms = start * CELL_MS - (lead_hours + 1) * HOUR_MS  # Up to an hour too early.
             is_in_span = start < span.end_cell and start + cells > span.start_cell
-            if not is_in_span or created_ms > self._undated_until_ms:
+            if not is_in_span or lead_hours & CONTINUES or created_ms > self._undated_until_ms:
                 continue
             if created_ms <= self._evicted_until_ms:
                 return True

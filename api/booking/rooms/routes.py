@@ -11,7 +11,13 @@ from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.person_lookup import known_to
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import managed_booking
-from deskraft.api.booking.bookings.attendees import AttendeesBody, invitations_of
+from deskraft.api.booking.bookings.attendees import (
+    AttendeeEditBody,
+    AttendeesBody,
+    as_one_list,
+    edit_of,
+    invitations_of,
+)
 from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_response
 from deskraft.api.booking.people_search import matching_people
 from deskraft.api.core.routing.bodies import Body
@@ -20,6 +26,7 @@ from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import directory_of
 from deskraft.api.core.views.serializers import staff_of
+from deskraft.statemachine.booking.attendee_edits.model import EditAttendees
 from deskraft.statemachine.booking.rooms.model import DeclineMeeting, SetAttendees
 from deskraft.wire.bookings import BookingView, PeopleView
 
@@ -53,6 +60,26 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
         context, body.attendees, body.language, organiser_id, () if booking is None else (booking.id,)
     )
     return booking_response(context, await submit(context, SetAttendees(booking_id, invitations), body))
+
+
+@ROUTES.patch(
+    "/api/v1/bookings/{booking_id}/attendees",
+    "Add or remove attendees of a room booking",
+    {200: BookingView},
+    body=AttendeeEditBody,
+    problems=(*_OVER, *ATTENDEE_PROBLEMS, "user-not-found", "no-room"),
+    example={"add_attendees": [{"name": "Vera Orlova", "email": "vera@example.org"}]},
+)
+async def edit_attendees(context: RequestContext, body: AttendeeEditBody) -> web.Response:
+    """The changes apply to the list as it is then, so they undo no other change. Withheld emails to guests are tried again."""
+    booking_id = path_id(context, "booking_id", "booking-not-found")
+    state = await context.read_state()
+    booking = managed_booking(state, context.unchecked_user(state), booking_id)
+    organiser_id, booking_ids = ("", ()) if booking is None else (booking.user_id, (booking.id,))
+    edit = edit_of(context, body, organiser_id, booking_ids)
+    whole = as_one_list(state, [booking] if booking else [], edit)
+    command = EditAttendees(booking_id, edit) if whole is None else SetAttendees(booking_id, whole)
+    return booking_response(context, await submit(context, command, body))
 
 
 @ROUTES.post(

@@ -19,8 +19,10 @@ from deskraft.api.core.views.serializers import views_of
 from deskraft.statemachine.booking.baskets.model import ItemResult
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.bookings.placement import end_of
+from deskraft.statemachine.booking.rooms.model import Invitee
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import (
+    AttendeeView,
     PreviewedDateView,
     SeriesPreviewView,
 )
@@ -32,6 +34,7 @@ def preview_response(
     rows: Iterable[tuple[date, BookSeat, ItemResult]],
     passed_over: Iterable[date] = (),
     taken: Iterable[date] = (),
+    invitees: Iterable[Invitee] = (),
 ) -> web.Response:
     """Return the preview. It offers no alternative on the day of another row, or on a day in `taken`."""
     items, rows = [], list(rows)
@@ -56,4 +59,13 @@ def preview_response(
                 *limit_fields(result),
             )
         )
-    return json_response(SeriesPreviewView(items, [day.isoformat() for day in passed_over]), context.index)
+    attendees = [_attendee_view(state, invitee) for invitee in invitees]
+    view = SeriesPreviewView(items, [day.isoformat() for day in passed_over], attendees)
+    return json_response(view, context.index)
+
+
+def _attendee_view(state: State, invitee: Invitee) -> AttendeeView:
+    user = state.accounts.users.get(invitee.user_id)
+    if user is None:
+        return AttendeeView(None, invitee.name, "invited", invitee.email or None)
+    return AttendeeView(user.id, user.display_name or user.login, "invited")

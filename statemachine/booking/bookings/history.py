@@ -80,10 +80,13 @@ def history_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
 
 
 def is_checked_in(tables: Tables, booking: Booking) -> bool:
-    """Return whether the booking has a check-in for its current start time."""
+    """Return whether the booking has a check-in for its current start time, or on an earlier seat of its stay."""
+    start, began = booking.start_cell, tables.bookings.stay_start(booking)
     undone = False  # True while skipping the history steps of a declined change.
     for history_entry in reversed(tables.bookings.history_of(booking)):
-        if history_entry.start_cell != booking.start_cell:
+        if began <= history_entry.start_cell < start:
+            start = history_entry.start_cell
+        if history_entry.start_cell != start:
             if not undone:
                 return False
         elif history_entry.kind == "checked-in":

@@ -14,6 +14,7 @@ from deskraft.statemachine.booking.bookings.model import (
     Booking,
     BookingChange,
     BookingDetails,
+    Continuation,
     FullBooking,
 )
 from deskraft.statemachine.booking.bookings.quota_totals import QuotaTotals
@@ -73,6 +74,7 @@ class BookingStore:
         self.calendars: dict[str, SeriesCalendar] = {}  # Each series' calendar entry, by series id.
         # The notes, guest names and subjects of the bookings that have any, by booking id.
         self.details: dict[str, BookingDetails] = {}
+        self.continuations: dict[str, Continuation] = {}  # By booking id.
         # The remaining attributes are derived indexes and caches.
         self.ids: SplicedPages[str] = SplicedPages()  # Booking ids, in insertion order.
         # The series of each booking that joined it later, by the booking's id and creation time.
@@ -407,6 +409,7 @@ class BookingStore:
                 del self.by_user[booking.user_id]
         del self.by_id[booking.id]
         self.details.pop(booking.id, None)
+        self.continuations.pop(booking.id, None)
         self._drop_history(booking.id)
 
     def details_of(self, booking: Booking) -> BookingDetails | None:
@@ -417,6 +420,18 @@ class BookingStore:
         """Return the stored history steps of a booking, archived or not."""
         return booking.steps if type(booking) is FullBooking else self.steps_by_booking.get(booking.id, ())
 
+    def stay_start(self, booking: Booking) -> int:
+        """Return the cell at which the booking's stay began: its start, unless it continues from another seat."""
+        if type(booking) is FullBooking:
+            return booking.began_cell or booking.start_cell
+        continuation = self.continuations.get(booking.id)
+        return booking.start_cell if continuation is None else continuation.began_cell
+
+    def stay_id(self, booking_id: str) -> str:
+        """Return the id that all parts of a stay have in common."""
+        continuation = self.continuations.get(booking_id)
+        return booking_id if continuation is None else continuation.first_id
+
     def full(self, booking: Booking) -> Booking:
         """Return the booking with its details and history attached.
 
@@ -424,6 +439,8 @@ class BookingStore:
         """
         details = self.details_of(booking)
         entries = self.history_of(booking)
+        if (continuation := self.continuations.get(booking.id)) is not None:
+            return replace(with_details(booking, details, entries), began_cell=continuation.began_cell)
         return with_details(booking, details, entries) if details or entries else booking
 
     def _replace(self, booking: Booking) -> None:

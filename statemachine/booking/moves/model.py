@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Literal
 
+from msgspec.structs import replace
+
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.record import Record
 
@@ -33,7 +35,8 @@ class BookingMoved(Record, frozen=True, tag="booking-moved"):
     `reason`) or did not answer in time (no `by_user_id`).
 
     While a change awaits approval, the booking also holds the seat and time in `approved`. `freed` is the approved time that
-    the booking additionally held before this event.
+    the booking additionally held before this event. If a running booking changed seats, its past time stays on the old seat as
+    the booking `earlier_id`.
     """
 
     booking: Booking
@@ -44,6 +47,20 @@ class BookingMoved(Record, frozen=True, tag="booking-moved"):
     reason: str = ""
     freed: tuple[Alternative, ...] = ()
     approved: Alternative | None = None
+    earlier_id: str = ""
+
+    @property
+    def earlier(self) -> Booking | None:
+        """The past time that stays on the old seat, or None."""
+        if not self.earlier_id:
+            return None
+        return replace(
+            self.before,
+            id=self.earlier_id,
+            end_cell=self.booking.start_cell,
+            status="confirmed",
+            revision=self.booking.revision,
+        )
 
 
 def at_its_time(

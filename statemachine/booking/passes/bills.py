@@ -172,7 +172,11 @@ def _charged_until(
         return 0
     if ended.status == "released":
         return MAX_CELL  # A no-show pays in full.
-    if used_cells(ended) or approved.start_cell != before.start_cell:
+    if (
+        used_cells(ended)
+        or approved.start_cell != before.start_cell
+        or before.id in tables.bookings.continuations
+    ):
         return lost_time.slot_end(tables, approved, now_ms)
     return 0
 

@@ -49,7 +49,7 @@ def _cells_by_day(dues: Dues) -> Counter[int]:
 
 def is_used_despite_loss(tables: Tables, booking: Booking, payment: Payment, lost: Ranges) -> bool:
     """Return whether the user checked in after the booking had lost its whole time. Such a booking is charged."""
-    if lost != [(booking.start_cell, booking.end_cell)]:
+    if lost != [(tables.bookings.stay_start(booking), booking.end_cell)]:
         return False
     entries = tables.bookings.history_of(booking)
     return any(entry.kind == "checked-in" and entry.at_ms > payment.affected_ms for entry in entries)
@@ -88,7 +88,7 @@ def staff_can_refund_in_full(tables: Tables, booking: Booking, now_ms: int) -> b
     That requires a cancellation within STAFF_UNDO_MS of the booking's start or creation. There must also be no check-in, unless
     the owner neither made the booking nor checked in personally.
     """
-    if now_ms > max(booking.start_cell * CELL_MS, booking.created_at_ms) + STAFF_UNDO_MS:
+    if now_ms > max(tables.bookings.stay_start(booking) * CELL_MS, booking.created_at_ms) + STAFF_UNDO_MS:
         return False
     entries = history.history_of(tables, booking)
     checked_in_by = [entry.by_user_id for entry in entries if entry.kind == "checked-in"]
@@ -122,6 +122,8 @@ def change_costs_what_it_adds(
     tariff = prices.Tariff(tables, before.user_id, want.space_id, before)
     unit = tariff.unit_of(want.seat_id)
     retained: Dues = ()
+    is_continued = before.id in tables.bookings.continuations
+    began = tables.bookings.stay_start(before) if is_continued else want.start_cell
     added = prices.price(tables, unit, want)
     held_places = [(before, payment.dues)]
     approved = approved_booking(tables, before)
@@ -129,7 +131,7 @@ def change_costs_what_it_adds(
         held_places.append((approved, prices.approved_dues(tables, before)))
     for booking, dues in held_places:
         if booking.space_id == want.space_id and tariff.unit_of(booking.seat_id) == unit:
-            retained += within(dues, *policies.range_of(want))
+            retained += within(dues, began, policies.range_of(want)[1])
             added = outside(added, booking.start_cell, booking.end_cell)
             if unit is not None and is_per_date(unit):
                 added = _free_time_stays_free(tables, added, want, booking, dues)

@@ -176,7 +176,7 @@ def idle_dues(tables: Tables, payment: Payment, unit: Unit) -> Dues:
     if booking.status == "requested":
         return ()
     if booking.status in LIVE:
-        return outside(dues, booking.start_cell, booking.end_cell)
+        return outside(dues, tables.bookings.stay_start(booking), booking.end_cell)
     return dues
 
 

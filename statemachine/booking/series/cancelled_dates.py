@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.booking.attendee_edits import rules as edits
 from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails
 from deskraft.statemachine.booking.rooms import notices, quotas
 from deskraft.statemachine.booking.rooms.invitations import series_date, singly_mailed_series
 from deskraft.statemachine.booking.rooms.model import Attendee, Invitations, Meeting
-from deskraft.statemachine.booking.rooms.rules import identity_of
+from deskraft.statemachine.booking.rooms.rules import all_have_list, identity_of
 from deskraft.statemachine.booking.series import plans
 from deskraft.statemachine.booking.series.model import ChangeSeries, Series
 from deskraft.statemachine.limits import MAX_ATTENDEES
@@ -31,6 +32,12 @@ def apply_change(tables: Tables, context: ApplyContext, series: Series, command:
         notices.announce_pending(tables, context, booking.id)
         if command.invitations is not None:
             set_attendees(tables, context, booking, command.invitations)
+        elif command.edit is not None:
+            people = edits.edited(tables, context, booking, command.edit)
+            if not all_have_list(tables, (booking,), people):
+                set_attendees(
+                    tables, context, booking, replace(people, invitees=people.invitees[:MAX_ATTENDEES])
+                )
         if command.subject is not None:
             details = tables.bookings.details.get(booking.id) or BookingDetails(booking.id, "")
             tables.bookings.put_details(replace(details, subject=command.subject))

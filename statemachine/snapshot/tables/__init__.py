@@ -32,7 +32,7 @@ _SNAPSHOT_ORDER = """
     assignments registration lapse_sweep unused_accounts invitations tokens service_accounts data_keys
     signing_keys factors factor_policy sso_settings providers identities applicants provider_sessions
     used_flows resets pass_accounts pass_payments pass_ledger pass_ledger_count pass_ledger_swept
-    undo_records undo_placements
+    undo_records undo_placements continuations
     held_rows
 """
 

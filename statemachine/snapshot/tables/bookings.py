@@ -6,7 +6,13 @@ from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking.approval.held_places import held_besides, occupy
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.assignments.model import Assignment, AssignmentZone
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, BookingDetails
+from deskraft.statemachine.booking.bookings.model import (
+    LIVE,
+    Booking,
+    BookingChange,
+    BookingDetails,
+    Continuation,
+)
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
 from deskraft.statemachine.booking.rooms.model import Meeting, PendingInvitation, SeriesCalendar
 from deskraft.statemachine.booking.series.model import Series
@@ -93,6 +99,18 @@ def _load_booking_details(tables: Tables, details: BookingDetails) -> None:
     require(details.booking_id in tables.bookings.by_id, "note for an unknown booking")
     require(details.booking_id not in tables.bookings.details, "duplicate booking notes")
     tables.bookings.put_details(details)
+
+
+@table(
+    "continuations",
+    Continuation,
+    lambda tables, _: listed(tables.bookings.continuations.values()),
+    NOT_PERSONAL,
+)
+def _load_continuation(tables: Tables, continuation: Continuation) -> None:
+    require(continuation.booking_id in tables.bookings.by_id, "continuation for an unknown booking")
+    require(continuation.booking_id not in tables.bookings.continuations, "duplicate continuation")
+    tables.bookings.continuations[continuation.booking_id] = continuation
 
 
 @table(

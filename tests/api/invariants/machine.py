@@ -153,6 +153,9 @@ class Machine(RuleBasedStateMachine):
     def check_change(self, change):
         """Check a booking change against the model's state before the change, and update the feature's own records."""
 
+    def note_split(self, earlier, booking):
+        """Update the feature's own records: a running booking has left its past time on its old seat, as `earlier`."""
+
     def check_settled(self):
         """Check the state after a call or a timer, once deferred work is done."""
 

@@ -36,6 +36,14 @@ class Wish:
     def gives_back(self):
         return self.old is not None and not self.added and self.place.seat == self.old.place.seat
 
+    def reseats(self, now):
+        """Return whether a running booking changes seats. It then needs the new seat only from now on."""
+        old = self.old and self.old.place
+        return bool(old) and old.start == self.place.start <= now and old.seat != self.place.seat
+
+    def needed(self, now):
+        return replace(self.place, start=now - now % 5) if self.reseats(now) else self.place
+
     @property
     def at_the_seat(self):
         return self.here if self.actor == self.owner else is_staff(self.actor)
@@ -70,7 +78,7 @@ def gained_time(model, wish):
 
 
 def _seat(model, wish):
-    place, space = wish.place, model.spaces[wish.place.space]
+    place, space = wish.needed(model.now), model.spaces[wish.place.space]
     own = [each.time for each in (model.held(wish.old) if wish.old else []) if each.seat == place.seat]
     if wish.old and model.is_room(place) != model.is_room(wish.old.place):
         yield "other-kind"
@@ -135,7 +143,7 @@ def _zone(model, wish):
 
 
 def _room_gap(model, wish):
-    place, gap = wish.place, model.spaces[wish.place.space].room_gap * model.is_room(wish.place)
+    place, gap = wish.needed(model.now), model.spaces[wish.place.space].room_gap * model.is_room(wish.place)
     own = _held(model, wish)
     gained = place.time.difference(*(each.time for each in own if each.seat == place.seat))
     for other in _others(model, wish) if gap else ():
@@ -146,7 +154,12 @@ def _room_gap(model, wish):
 
 def _length(model, wish):
     minutes, longest = _minutes(wish.place), _policy(model, wish).get("longest_minutes")
-    if longest and minutes > longest and minutes > max(map(_minutes, _held(model, wish)), default=0):
+    earlier = wish.place.start - model.began.get(wish.old.id, wish.place.start) if wish.old else 0
+    if (
+        longest
+        and earlier + minutes > longest
+        and minutes > max(map(_minutes, _held(model, wish)), default=0)
+    ):
         yield "too-long"
 
 
@@ -168,7 +181,10 @@ def _counts(model, wish):
     if not wish.old and 0 < policy.get("live_bookings", 0) <= upcoming:
         yield "too-many-live"
     day = space.date_of(wish.place.start)
-    that_day = sum(any(space.date_of(place.start) == day for place in _had(model, each)) for each in mine)
+    starting = [
+        each for each in mine if any(space.date_of(place.start) == day for place in _had(model, each))
+    ]
+    that_day = len({model.stays.get(each.id, each.id) for each in starting})
     arrives = all(space.date_of(place.start) != day for place in _held(model, wish))
     if arrives and 0 < policy.get("daily_bookings", 0) <= that_day:
         yield "too-many-that-day"
@@ -180,6 +196,8 @@ def _other_bookings(model, wish):
         yield "barred"
     gap, here = policy.get("gap_minutes", 0), model.spaces[wish.place.space]
     for other in _own(model, wish):
+        if wish.old and model.stays.get(other.id) == wish.old.id:
+            continue
         there = model.spaces[other.place.space]
         overlaps = any(added & held.time for held in model.held(other))
         if there is not here:

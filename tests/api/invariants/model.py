@@ -134,6 +134,9 @@ class Model:
     used: dict[str, int] = field(default_factory=dict)
     # Maps a booking that was cancelled after over 15 minutes of use to the used period.
     visits: dict[str, Place] = field(default_factory=dict)
+    # For stays that changed seats: the running booking's id by each earlier part's id, and the stay's first minute.
+    stays: dict[str, str] = field(default_factory=dict)
+    began: dict[str, int] = field(default_factory=dict)
     # Ids of bookings that the waitlist created at short notice and that the owner has not yet checked in to or changed.
     unseen: set[str] = field(default_factory=set)
 

@@ -16,6 +16,7 @@ from tests.api.invariants.runs import scripted, search, search_until_reached
 SITUATIONS = (
     *("seat-taken", "reserved", "closed", "too-late-to-book", "too-long", "too-many-that-day"),
     *("shortened", "extended while running", "ended early", "cancelled after use", "day booked at the seat"),
+    "moved while seated",
     *("fixed desk refused", "basket booked", "series booked", "series moved", "imported"),
     *("alternative offered", "suggestion offered", "slot offered"),
     *("request approved", "request declined", "change approved", "change declined"),

@@ -259,8 +259,9 @@ def invite(
         booking = await client.booking(booking_id)
         if not (logins or guests or removed):
             return booking
-        invitees = await _edited_list(client, booking, logins, guests, removed)
-        return await client.rooms.set_attendees(booking_id, invitees, language=language)
+        remove = [await _listed_as(client, [booking], name) for name in removed]
+        add = list(dict.fromkeys(await _invitees(client, logins, guests)))
+        return await client.rooms.edit_attendees(booking_id, add=add, remove=remove, language=language)
 
     _show("Meeting in", context.run(work, explain=hints.advise))
 
@@ -285,7 +286,7 @@ def change(
 ) -> None:
     """Change the title or the attendees of a recurring meeting.
 
-    If you add or remove attendees, every remaining date gets the attendee list of the first remaining date, with your changes.
+    Each remaining date keeps its own attendees, apart from those whom you add or remove.
 
     \b
     Example:
@@ -295,45 +296,42 @@ def change(
         raise click.UsageError("give --title, --with, --guest or --remove")
 
     async def work(client: Client) -> Series:
-        invitees = None
-        if logins or guests or removed:
-            first = _next_date(await client.series(series_id), from_id)
-            invitees = await _edited_list(client, first, logins, guests, removed)
+        dates = _remaining_dates(await client.series(series_id), from_id)
+        remove = [await _listed_as(client, dates, name) for name in removed]
+        add = list(dict.fromkeys(await _invitees(client, logins, guests)))
         return await client.rooms.change_series(
-            series_id, subject=title, attendees=invitees, from_booking_id=from_id, language=language
+            series_id, subject=title, add=add, remove=remove, from_booking_id=from_id, language=language
         )
 
     series = context.run(work, explain=hints.advise)
-    _show("Changed the series from", _next_date(series, from_id), series)
+    _show("Changed the series from", _remaining_dates(series, from_id)[0], series)
 
 
-def _next_date(series: Series, from_id: str | None) -> Booking:
-    """Return the series' first confirmed or requested booking, starting at `from_id` if that is given."""
+def _remaining_dates(series: Series, from_id: str | None) -> list[Booking]:
+    """Return the series' confirmed or requested bookings, starting at `from_id` if that is given."""
     dates = sorted(series.items, key=lambda booking: booking.starts_at)
     ids = [booking.id for booking in dates]
     if from_id is not None and from_id not in ids:
         raise click.UsageError(f"the series has no booking {from_id}")
-    for booking in dates[0 if from_id is None else ids.index(from_id) :]:
-        if booking.status in ("confirmed", "requested"):
-            return booking
-    raise click.ClickException("the series has no remaining dates")
+    later = dates[0 if from_id is None else ids.index(from_id) :]
+    remaining = [booking for booking in later if booking.status in ("confirmed", "requested")]
+    if not remaining:
+        raise click.ClickException("the series has no remaining dates")
+    return remaining
 
 
-async def _edited_list(
-    client: Client, booking: Booking, logins: Sequence[str], guests: Sequence[str], removed: Sequence[str]
-) -> list[Invitee]:
-    remaining = list(booking.attendees)
-    for name in removed:
-        matches = [attendee for attendee in remaining if name in (attendee.name, attendee.email)]
-        if not matches:
-            user_id = (await _member(client, name)).id
-            matches = [attendee for attendee in remaining if attendee.user_id == user_id]
-        if len(matches) != 1:
-            raise click.UsageError(
-                f"{name} is on the list more than once" if matches else f"{name} is not on the list"
-            )
-        remaining.remove(matches[0])
-    return list(dict.fromkeys((*map(_as_invitee, remaining), *await _invitees(client, logins, guests))))
+async def _listed_as(client: Client, bookings: Sequence[Booking], name: str) -> Invitee:
+    """Return the one attendee of these bookings who has this name, address or login."""
+    attendees = [attendee for booking in bookings for attendee in booking.attendees]
+    matches = [attendee for attendee in attendees if name in (attendee.name, attendee.email)]
+    if not matches:
+        user_id = (await _member(client, name)).id
+        matches = [attendee for attendee in attendees if attendee.user_id == user_id]
+    if len({attendee.user_id or (attendee.email or "").lower() for attendee in matches}) != 1:
+        raise click.UsageError(
+            f"{name} is on the list more than once" if matches else f"{name} is not on the list"
+        )
+    return _as_invitee(matches[0])
 
 
 @room.command()

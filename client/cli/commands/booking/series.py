@@ -18,9 +18,20 @@ from deskraft.client.cli.commands.booking.bookings import (
     wish_of,
 )
 from deskraft.client.errors import Refused
-from deskraft.client.models import GivenUp, Moved, Planned, Series, SeriesPreview, SeriesRecord, Space
+from deskraft.client.models import (
+    Attendee,
+    GivenUp,
+    Moved,
+    Planned,
+    Series,
+    SeriesPreview,
+    SeriesRecord,
+    Space,
+)
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from deskraft.client._async_client import Client
 
 
@@ -78,7 +89,11 @@ def _show_preview(preview: SeriesPreview) -> None:
             f"  free instead: {other.seat_id} {other.starts_at:%Y-%m-%d %H:%M}" for other in item.alternatives
         ]
     lines += [f"Not {day}: the clocks skip that time" for day in preview.passed_over]
-    context.show(preview, *lines, "Nothing was changed.")
+    context.show(preview, *lines, *_invited_lines(preview.attendees), "Nothing was changed.")
+
+
+def _invited_lines(attendees: Sequence[Attendee]) -> list[str]:
+    return [f"Invited: {', '.join(attendee.name for attendee in attendees)}"] if attendees else []
 
 
 def _planned_lines(planned: Planned, spaces: dict[str, Space]) -> list[str]:
@@ -168,7 +183,7 @@ def series_book(
 def series_extend(series_id: str, until: str, dry_run: bool) -> None:
     """Add the free dates up to UNTIL to SERIES.
 
-    The new dates have the same title and attendees.
+    The new dates have the title and attendees of the last date. --dry-run names those people.
 
     \b
     Example:
@@ -184,7 +199,8 @@ def series_extend(series_id: str, until: str, dry_run: bool) -> None:
         )
 
     spaces, planned = context.run(work)
-    context.show(planned, *_planned_lines(planned, spaces))
+    attendees = next((item.booking.attendees for item in planned.items if item.booking), [])
+    context.show(planned, *_planned_lines(planned, spaces), *_invited_lines(attendees))
 
 
 @series.command("restore")

@@ -11,10 +11,11 @@ from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolic
 from deskraft.statemachine.booking.approval.held_places import occupy, place_of, vacate
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.baskets.model import BookTogether
+from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat, MarkNoShow, WriteNote
-from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
     BookSeries,
@@ -229,6 +230,21 @@ def _running(office: Office) -> str:
     assert occupy(office.state, (place_of(longer),))
     office.state.bookings.move(longer)
     return running.id
+
+
+@command(MoveBooking, "of a seated person")
+def _move_seated(office: Office) -> Command:
+    """Move a booking in its second slot, with the longest history to copy."""
+    bookings = office.state.bookings
+    booking = bookings.by_id[_running(office)]
+    vacate(office.state, (place_of(booking),))
+    booking = replace(booking, start_cell=booking.start_cell - HOUR)
+    assert occupy(office.state, (place_of(booking),))
+    bookings.move(booking)
+    for _ in range(limits.MAX_STEPS_PER_BOOKING - 1):
+        history.note_made(office.state, booking, REGULAR)
+    seat_id = office.space.seats[office.size.seats - 4].id
+    return MoveBooking(booking.revision, at_its_time(booking, seat_id, office.space.revision))
 
 
 @command(EndBooking, by=REGULAR)

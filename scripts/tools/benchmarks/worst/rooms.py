@@ -8,6 +8,7 @@ from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.booking.approval.held_places import place_of, vacate
+from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms import invitations, notices
@@ -104,6 +105,17 @@ def _replace_all(office: Office) -> Command:
     return SetAttendees(_meetings(office, 1)[0], _guests(office, "new"))
 
 
+@command(EditAttendees, "replaces everybody")
+def _edit_all(office: Office) -> Command:
+    (booking_id,) = _meetings(office, 1)
+    return EditAttendees(booking_id, AttendeeEdit(_guests(office, "new"), _everybody(office, booking_id)))
+
+
+def _everybody(office: Office, booking_id: str) -> tuple[Invitee, ...]:
+    attendees = office.state.meetings.by_booking[booking_id].attendees
+    return tuple(Invitee(each.user_id, each.name, each.email) for each in attendees)
+
+
 def _series(office: Office) -> Series:
     """Create a series of maximum length, with a full attendee list on each date."""
     ids = _meetings(office, office.size.request(limits.MAX_SERIES_BOOKINGS))
@@ -118,6 +130,14 @@ def _change_series(office: Office) -> Command:
     series = _series(office)
     invitees = _guests(office, "new").invitees[: limits.MAX_INVITED_AT_ONCE // len(series.booking_ids)]
     return ChangeSeries(series.id, "", "Title", Invitations(invitees))
+
+
+@command(ChangeSeries, "removes and adds everybody", by=REGULAR)
+def _edit_series(office: Office) -> Command:
+    series = _series(office)
+    invitees = _guests(office, "new").invitees[: limits.MAX_INVITED_AT_ONCE // len(series.booking_ids)]
+    edit = AttendeeEdit(Invitations(invitees), _everybody(office, series.booking_ids[0]))
+    return ChangeSeries(series.id, "", "Title", None, edit)
 
 
 @command(ExtendSeries, "after a long history", by=REGULAR)

@@ -22,7 +22,7 @@ from deskraft.statemachine.booking.series.plans import dates_of
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
-from scripts.tools.simulator.workloads.rooms import CAPACITIES, HOURS, ROOMS, some_invitations
+from scripts.tools.simulator.workloads.rooms import CAPACITIES, HOURS, ROOMS, edit_with, some_invitations
 from scripts.tools.simulator.workloads.user_actions import LATER, Chosen
 
 if TYPE_CHECKING:
@@ -60,6 +60,9 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], r
         return "extend-series", _extension(state, state.bookings.series[series_id], name, rng)
     sets_title, sets_list = rng.choice(((True, False), (False, True), (True, True)))
     subject, new_list = name if sets_title else None, invitations if sets_list else None
+    if new_list is not None and roll < 0.85 and state.version >= SINCE["AttendeeEdit"]:
+        edit = edit_with(new_list)
+        return "change-series", ChangeSeries(series_id, rng.choice(("", booking_id)), subject, None, edit)
     return "change-series", ChangeSeries(series_id, rng.choice(("", booking_id)), subject, new_list)
 
 

@@ -402,6 +402,9 @@ class Replay:
     def _moved(self, place: EventPosition, event: BookingMoved) -> None:
         booking, old, by = event.booking, event.before, event.by_user_id
         del self._live[old.id]
+        if (earlier := event.earlier) is not None:
+            self._live[earlier.id] = earlier
+            old = replace(old, start_cell=booking.start_cell)
         now, times = (booking.start_cell, booking.end_cell), self._times_of(old)
         keeps = any(
             each.seat_id == booking.seat_id and each.start_cell <= now[0] and now[1] <= each.end_cell

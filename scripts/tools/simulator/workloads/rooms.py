@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import random
 
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees
 from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking, DayGrid
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
@@ -27,6 +30,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceRules,
 )
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.user_actions import LATER, Chosen
 
 ROOMS = "rooms"
@@ -56,6 +60,11 @@ def set_up(state: State) -> Chosen:
     return "rooms", ReviseSpace(ROOMS, space.revision, ROOMS, "UTC", 60, rules, (), MAX_CELL, _KEEP)
 
 
+def edit_with(people: Invitations) -> AttendeeEdit:
+    """Return an edit that removes the first of these people and adds the others."""
+    return AttendeeEdit(replace(people, invitees=people.invitees[1:]), people.invitees[:1])
+
+
 def some_invitations(user_id: str, regulars: tuple[str, ...], rng: random.Random) -> Invitations:
     """Return invitations for one to four attendees, picked at random from the other regular users and a guest."""
     people = [
@@ -83,6 +92,8 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], r
     if not mine or roll < 0.45:
         return "book-room", BookRoom(BookFor("", "", "", place(name), subject=name), invitations)
     target = rng.choice(mine)
+    if roll < 0.53 and state.version >= SINCE["EditAttendees"]:
+        return "attendees", EditAttendees(target.id, edit_with(invitations))
     if roll < 0.6:
         return "attendees", SetAttendees(target.id, invitations)
     if roll < 0.67:

@@ -88,7 +88,9 @@ class Assignments(Machine):
                 found |= (second := self._second_seat(desk, place.space, gained_time(self.model, wish)))
                 self.reach("second seat refused", second)
         kept = self.model.held(self.model.bookings[wish.old.id]) if wish.old else []
-        gained = place.time.difference(*(each.time for each in kept if each.seat == place.seat))
+        gained = wish.needed(self.model.now).time.difference(
+            *(each.time for each in kept if each.seat == place.seat)
+        )
         if any(self._holds(each, (place.space, place.seat), gained) for each in self.fixed.values()):
             self.reach("fixed desk refused")
             return found | {"seat-taken"}

@@ -19,7 +19,7 @@ from tests.api.invariants.machine import (
     roles,
 )
 from tests.api.invariants.manual import Wish
-from tests.api.invariants.model import DAY, instant
+from tests.api.invariants.model import DAY, STAFF, instant
 
 SHORT_VISIT = 15  # A booking cancelled after at most this many minutes of use does not count as a visit.
 
@@ -45,10 +45,33 @@ class Changes(Machine):
         reasons = self.refusals(wish)
         answer = self.call(actor, "POST", f"bookings/{booking_id}/move", body)
         self.check_refused_move(wish, reasons, answer.code)
+        if answer.ok and wish.reseats(self.model.now):
+            place = self.split_stay(old, place, place_in(answer.body).start)
         self.conclude(answer, Cause("move", actor), [booking_id])
         if answer.ok:
             self.require(self.model.bookings[booking_id].place == place, Invariant.MANUAL, "not-moved", wish)
         self.check_alternatives(wish, answer.body.get("alternatives", ()))
+
+    def split_stay(self, old, place, start):
+        """Check that the time before `start` has stayed on the old seat, note that in the model, and return the rest of `place`."""
+        model = self.model
+        is_now = max(old.place.start, model.now - model.spaces[place.space].slot + 1) <= start <= model.now
+        self.require(is_now, Invariant.MANUAL, "moved-at-another-time", start)
+        if start > old.place.start:
+            past = replace(old, place=replace(old.place, end=start), status="confirmed")
+            added = [each for each in self.cluster.bookings() if each.id not in model.bookings]
+            earlier = [each for each in added if replace(each, id=old.id) == past]
+            self.require(len(earlier) == 1, Invariant.MANUAL, "past-not-kept", added)
+            model.began.setdefault(old.id, old.place.start)
+            model.bookings[old.id] = replace(old, place=replace(old.place, start=start))
+            for each in earlier:
+                model.bookings[each.id], self.made[each.id] = each, self.made[old.id]
+                model.stays[each.id] = old.id
+                self.note_split(each, model.bookings[old.id])
+            if approved := model.approved.get(old.id):
+                model.approved[old.id] = replace(approved, start=max(approved.start, start))
+            self.reach("moved while seated")
+        return replace(place, start=start)
 
     def check_refused_move(self, wish, reasons, code):
         invariant = Invariant.GIVE_BACK if wish.gives_back else Invariant.MANUAL
@@ -147,6 +170,15 @@ class Changes(Machine):
         self.go_to(min(self.model.now + minutes, booking.place.end - 5))
         if self.model.bookings[booking.id] in running(self):
             getattr(self, how)(self.actor_for(booking.owner, role), booking.id)
+
+    @precondition(running)
+    @rule(pick=picks, seat=picks, minutes=st.sampled_from((60, 80)))
+    def move_a_seated_person(self, pick, seat, minutes):
+        booking = pick_from(running(self), pick)
+        self.go_to(min(self.model.now + minutes, booking.place.end - 5))
+        if (booking := self.model.bookings[booking.id]) in running(self):
+            seats = list(self.model.spaces[booking.place.space].zone_of_seat)
+            self.move(STAFF, booking.id, replace(booking.place, seat=pick_from(seats, seat)))
 
     @precondition(running)
     @rule(pick=picks, role=roles, minutes=st.sampled_from((60, 180, -60)))

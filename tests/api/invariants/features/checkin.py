@@ -63,6 +63,11 @@ class CheckIn(Machine):
             )
             self.deadlines[new.id] = [*kept, self._deadline(new.place, missed=approved_late)]
 
+    def note_split(self, earlier, booking):
+        super().note_split(earlier, booking)
+        if self.arrived.get(booking.id) == earlier.place.start:
+            self.arrived |= {earlier.id: earlier.place.start, booking.id: booking.place.start}
+
     def _deadline(self, place, missed=False):
         """Return the check-in deadline. The grace period starts now if the deadline was missed or would already have passed."""
         now, grace = self.model.now, self.model.spaces[place.space].grace

@@ -1,0 +1,20 @@
+"""Additions to and removals from an attendee list: record and command."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
+from deskraft.statemachine.record import Record
+
+
+class AttendeeEdit(Record, frozen=True):
+    """The people to add to a list, and the people to remove from it."""
+
+    added: Invitations
+    removed: tuple[Invitee, ...] = ()
+
+
+class EditAttendees(Record, frozen=True, tag=760):
+    """Add and remove attendees of a room booking. The other attendees stay as they are."""
+
+    booking_id: str
+    edit: AttendeeEdit

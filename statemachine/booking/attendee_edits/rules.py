@@ -1,0 +1,84 @@
+"""Adds people to meetings and removes people from them. Each meeting keeps the rest of its own list."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.rooms import rules as rooms
+from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
+from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_INVITED_AT_ONCE
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.spaces.model import Limit
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+MAX_REMOVALS = 2 * MAX_ATTENDEES  # A request may name a person both by address and as a member.
+
+Lists = list[tuple[Booking, Invitations]]
+
+
+@rule(EditAttendees, attributed=False)
+def edit_attendees(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: EditAttendees
+) -> Outcome:
+    """Add and remove attendees of one booking, and retry its withheld emails. A list over capacity may stay so, but not grow."""
+    booking = booking_for(tables, envelope.scope, command.booking_id)
+    if booking is None:
+        return context.refuse(not_found_code(tables, command.booking_id))
+    lists = checked_lists(tables, context, (booking,), command.edit)
+    if isinstance(lists, Outcome):
+        return lists
+    position = len(context.events)
+    for _, invitations in lists:
+        booking = rooms.replace_list(tables, context, booking, invitations, envelope.scope)
+    return Outcome("ok", context.index, position, booking)
+
+
+def checked_lists(
+    tables: Tables, context: ApplyContext, bookings: Sequence[Booking], edit: AttendeeEdit
+) -> Lists | Outcome:
+    """Return the new list of each booking that the edit changes or that has a withheld email, or else a refusal."""
+    if len(edit.removed) > MAX_REMOVALS:
+        return context.refuse("malformed")
+    if (refusal := rooms.refusal_of_invitees(tables, context, bookings, edit.added)) is not None:
+        return refusal
+    lists: Lists = []
+    total = 0
+    for booking in bookings:
+        invitations = edited(tables, context, booking, edit)
+        if rooms.all_have_list(tables, (booking,), invitations) and not _has_withheld(tables, booking):
+            continue
+        if len(invitations.invitees) > MAX_ATTENDEES:
+            return context.refuse("over-capacity", details=Limit(1 + MAX_ATTENDEES))
+        total += len(invitations.invitees)
+        if total > MAX_INVITED_AT_ONCE:
+            return context.refuse("too-many-meetings")
+        if (refusal := rooms.refusal_of_headcount(tables, context, booking, invitations)) is not None:
+            return refusal
+        lists.append((booking, invitations))
+    return lists
+
+
+def edited(tables: Tables, context: ApplyContext, booking: Booking, edit: AttendeeEdit) -> Invitations:
+    """Return the booking's list after the edit. A person who is both removed and added stays."""
+    listed = rooms.listed_in(tables.meetings.by_booking.get(booking.id))
+    context.work += len(listed) + (len(edit.removed) + len(edit.added.invitees)) // 2
+    removed = set(map(rooms.identity_of, edit.removed))
+    people = {
+        key: Invitee(attendee.user_id, attendee.name, attendee.email)
+        for key, attendee in listed.items()
+        if key not in removed
+    }
+    people |= {rooms.identity_of(invitee): invitee for invitee in edit.added.invitees}
+    return replace(edit.added, invitees=tuple(people.values()))
+
+
+def _has_withheld(tables: Tables, booking: Booking) -> bool:
+    attendees = rooms.listed_in(tables.meetings.by_booking.get(booking.id)).values()
+    return any(attendee.withheld and attendee.status == "invited" for attendee in attendees)
