@@ -238,7 +238,7 @@ class Membership(BaseClient):
         return decoded(answer, Sightings)
 
     async def verdict(self, server: str) -> Verdict:
-        """Return one server's verdict on the cluster. Raises NoNodeAnswers, or Refused if the node is older than 0.8.0."""
+        """Return one server's verdict on the cluster. Raises NoNodeAnswers."""
         return decoded(await self._get_restricted(server, "/api/v1/cluster/verdict"), Verdict)
 
     async def diagnosis(self, server: str) -> Diagnosis:

@@ -72,7 +72,7 @@ def _unheard(survey: Survey, receiver_id: str, sender_id: str) -> Iterator[tuple
     """Explain why one node receives nothing from another, although both answer this client."""
     addresses = {member.id: member.raft for member in survey.statuses[receiver_id].members}
     condition = survey.conditions.get(sender_id)
-    if condition is None or condition.link_failures is None:  # A node up to 0.9.0 gives no reason.
+    if condition is None:  # The request for the sender's verdict has failed.
         fix = f"Open {addresses[sender_id]} between the two machines, in both directions. The log of {receiver_id} has the error"
         yield receiver_id, f"cannot reach {sender_id}, which answers this client", fix
         return

@@ -177,10 +177,7 @@ async def readyz(context: RequestContext, _: None) -> web.Response:
 
 
 def _requires_archive(context: RequestContext) -> bool:
-    """Return whether the request has `Deskraft-Require: archive`. Raises `ApiError` for any other value.
-
-    This is a header because a rolling upgrade also probes earlier releases, which reject unknown query parameters.
-    """
+    """Return whether the request has `Deskraft-Require: archive`. Raises `ApiError` for any other value."""
     required = context.request.headers.get(REQUIRE_HEADER)
     if required not in (None, "archive"):
         raise parameter_error(REQUIRE_HEADER, "must be archive")

@@ -410,7 +410,7 @@ def _geometry(
 
 
 def _seat_body(seat: str) -> dict[str, str]:
-    """Send the string as the seat's id if it is a valid id, for backward compatibility; otherwise send it as the label."""
+    """Send the string as the seat's id if it is a valid id, and otherwise as the label."""
     return {"id" if re.fullmatch("[A-Za-z0-9][A-Za-z0-9._-]{0,31}", seat) else "label": seat}
 
 

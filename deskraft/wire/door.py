@@ -84,6 +84,4 @@ class KioskNowView(Struct, frozen=True):
     name: str
     seat_id: str | None
     now: NowView
-    code: Annotated[
-        QrCodeView | None, Meta(description="The QR code of the seat or space; older nodes return null.")
-    ] = None
+    code: Annotated[QrCodeView, Meta(description="The QR code of the seat or space.")]

@@ -32,9 +32,7 @@ class Survey:
     def __init__(self, statuses: Iterable[ClusterStatus], alarms: Iterable[Alarms] = ()) -> None:
         self.statuses = {status.node_id: status for status in statuses}
         self.conditions = {node.condition.node_id: node.condition for node in alarms if node.condition}
-        failures = (
-            failure for condition in self.conditions.values() for failure in condition.link_failures or ()
-        )
+        failures = (failure for condition in self.conditions.values() for failure in condition.link_failures)
         self.refusals = refusals_of(failures, running=self.statuses)
         # The terms and indexes of a node with another cluster's data say nothing about this cluster.
         strangers = {refusal.node_id for refusal in self.refusals if refusal.kind == "other-founding"}
@@ -57,7 +55,7 @@ class Survey:
             member.id for member in self.members if self._votes(member) is None and member.id not in self.up
         ]
         self.majority = _majority(len(self.voters))
-        # Any node's word counts, because a node up to 0.10.1 does not report its own slow line.
+        # Any node's report counts, because the verdict of the slow node itself may not arrive.
         lines = {node_id for condition in self.conditions.values() for node_id in condition.slow_lines}
         self.slow_lines = lines & self.voters & self.up
         self.has_slow_leader = self.newest.leader_id in self.slow_lines
@@ -67,7 +65,7 @@ class Survey:
         self.wrong_clocks = self._named_in(lambda condition: condition.wrong_clocks)
         losses = max((condition.leader_losses for condition in self.conditions.values()), default=0)
         self.leader_losses = losses if losses >= LEADER_LOSSES else 0
-        # The leader's condition decides about the disks. A follower's stands in for a leader before 0.9.0.
+        # The leader's condition decides about the disks. A follower's stands in if the leader's did not arrive.
         sources = [self.newest.node_id, *sorted(self.up)]
         self.condition = next(filter(None, map(self.conditions.get, sources)), None)
         if self.condition:
@@ -174,7 +172,7 @@ class Survey:
 
     def _broken_links(self) -> set[frozenset[str]]:
         links = {frozenset(link) for condition in self.conditions.values() for link in condition.broken_links}
-        # A node before 0.9.0 reports no condition, but its status shows whose messages it receives.
+        # If a node's verdict did not arrive, its status still shows whose messages it receives.
         for node_id in self.statuses.keys() - self.conditions.keys():
             for peer in self.statuses[node_id].members:
                 if not peer.reachable and peer.id in self.statuses:
@@ -187,9 +185,7 @@ class Survey:
         The leader's links are not among them: it needs no election while it runs.
         """
         followers = (self.voters & self.up) - {self.newest.leader_id} - self.slow_lines
-        # A learner that still runs 0.9.0 applies that release's limit, which no voter may need any more.
-        judges = self.conditions.keys() & self.voters or self.conditions.keys()
-        links = (link for node_id in judges for link in self.conditions[node_id].slow_links)
+        links = (link for condition in self.conditions.values() for link in condition.slow_links)
         return {frozenset(link) for link in links if followers.issuperset(link)}
 
     def _named_in(self, listed: Callable[[ConditionView], list[str]]) -> set[str]:

@@ -133,7 +133,7 @@ async def test_alarms_are_shown_although_the_logs_match(cluster: ProcessCluster,
 async def test_expiries_and_slow_lines_of_all_nodes_are_combined(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
-    """The leader's verdict is that of 0.10.1, which has neither field."""
+    """The leader's verdict reports neither."""
     leader = await cluster.wait_for_leader()
     first, second = sorted(node.id for node in cluster if node is not leader)
     healthy = {"state": "healthy", "may_fail": 1, "problems": [], "voters_up": 3, "majority": 2}

@@ -186,11 +186,6 @@ def test_broken_link_of_a_node_without_a_condition_is_read_from_its_status():
     )
 
 
-def test_learner_with_the_old_limit_finds_no_slow_link_between_voters():
-    own_verdicts = [own_verdict("n1"), own_verdict("n4", slow_links=[["n2", "n3"]])]
-    assert verdict(views(4, learners="n4"), own_verdicts).state == "healthy"
-
-
 def failure(node_id, peer_id, kind, seconds_ago=0):
     return LinkFailureView(node_id, peer_id, kind, f"<{kind}>", seconds_ago)
 

@@ -53,14 +53,17 @@ class Block:
 
 def blocks(path: Path) -> Iterator[Block]:
     """Yield the page's fenced code blocks, each with the annotations directly above it."""
-    text = path.read_text(encoding="utf-8")
+    return blocks_in(str(path.relative_to(ROOT)), path.read_text(encoding="utf-8"))
+
+
+def blocks_in(page: str, text: str) -> Iterator[Block]:
     for found in _BLOCK.finditer(text):
         notes = _NOTE.findall(found[1])
         reason = "; ".join(result for kind, result in notes if kind == "not run")
         line = text.count("\n", 0, found.start(2)) + 1
         expected_text = tuple(result for kind, result in notes if kind == "says")
         refused = tuple(result.partition(": ")[0] for kind, result in notes if kind == "refused")
-        yield Block(str(path.relative_to(ROOT)), line, found[2], found[3], reason, expected_text, refused)
+        yield Block(page, line, found[2], found[3], reason, expected_text, refused)
 
 
 def clone(folder: Path, names: set[str]) -> dict[str, int]:

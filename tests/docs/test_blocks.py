@@ -14,7 +14,7 @@ import shutil
 import signal
 import time
 import urllib.request
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection
 from contextlib import closing
 from pathlib import Path
 
@@ -22,9 +22,10 @@ import pytest
 import trustme
 
 from deskraft.node.config.cluster_file import load_config
+from scripts.tools.release import manual
 from scripts.tools.servers.mail_server import MailServer, mail_server
 from scripts.tools.servers.receiver import receiving
-from tests.docs.reading import UUID, Block, Reader, blocks, clone
+from tests.docs.reading import UUID, Block, Reader, blocks, blocks_in, clone
 from tests.docs.support.repository import DOCS, PAGES, ROOT, TOP_LEVEL
 
 MAIL_SECONDS = 30.0
@@ -37,8 +38,19 @@ FIRST = ("README.md", "docs/integrating/client.md", "docs/user/command-line.md",
 OPERATING = ("docs/operating/install.md", "docs/operating/cluster.md", "docs/operating/backup.md")
 # These pages need hosts with systemd, so test_runbook.py runs them in the operator drill.
 RUNBOOK = "docs/operating/runbook/"
-OTHERS = tuple(name for name in BLOCKS if name not in FIRST and not name.startswith(RUNBOOK))
-ALL = tuple(dict.fromkeys((*FIRST, *OPERATING, *OTHERS)))
+
+
+def in_reading_order(pages: Collection[str]) -> list[str]:
+    ordered = dict.fromkeys((*FIRST, *OPERATING, *pages))
+    return [name for name in ordered if name in pages and not name.startswith(RUNBOOK)]
+
+
+def released_samples() -> dict[str, list[Block]]:
+    """Return the blocks of the last release's manual, without its outputs, whose wording is not promised."""
+    return {
+        name: [block for block in blocks_in(name, text) if not block.expected_text]
+        for name, text in manual.of_last_release().items()
+    }
 
 
 def own_paths(folder: Path) -> dict[str, Callable[[], str]]:
@@ -53,7 +65,7 @@ def own_paths(folder: Path) -> dict[str, Callable[[], str]]:
 def test_blocks_that_run_name_no_path_of_the_machine() -> None:
     """Such a path needs a replacement in `own_paths`, or its block needs a `not run` comment."""
     reader = Reader(Path("own"), {}, own_paths(Path("own")))
-    for name in ALL:
+    for name in in_reading_order(BLOCKS):
         for block in BLOCKS[name]:
             if block.language in ("sh", "python") and not block.not_run:
                 assert not MACHINE_PATH.search(reader.own_words(block.text)), str(block)
@@ -116,12 +128,15 @@ def test_documented_yaml_settings_are_accepted(block: Block, tmp_path: Path) -> 
 
 @pytest.mark.system
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize(
-    "pages",
-    [pytest.param(FIRST, id="first"), pytest.param(ALL, id="all", marks=pytest.mark.nightly)],
-)
-async def test_documented_code_blocks_run_successfully(tmp_path: Path, pages: Sequence[str]) -> None:
-    """Run all pages against one cluster, started as the README describes. The most-read pages run on every commit, all pages nightly."""
+@pytest.mark.parametrize("edition", ["current", "released"])
+@pytest.mark.parametrize("extent", ["first", pytest.param("all", marks=pytest.mark.nightly)])
+async def test_documented_code_blocks_run_successfully(tmp_path: Path, edition: str, extent: str) -> None:
+    """Run the pages against one cluster of the working tree, started as the README describes.
+
+    The most-read pages run on every commit, and all pages nightly. So do those of the last release.
+    """
+    samples = BLOCKS if edition == "current" else released_samples()
+    pages = {name: samples[name] for name in in_reading_order(samples) if extent == "all" or name in FIRST}
     folder = tmp_path / "deskraft"
     folder.mkdir()
     (tmp_path / "backups/scheduled").mkdir(parents=True)
@@ -212,13 +227,13 @@ def _lose(reader: Reader, node: str) -> None:
     shutil.rmtree(reader.folder / "data" / node)
 
 
-def _read(reader: Reader, pages: Sequence[str]) -> None:
+def _read(reader: Reader, pages: dict[str, list[Block]]) -> None:
     try:
-        for name in pages:
+        for name, page in pages.items():
             window = reader.window()
             if name != "README.md":
                 window.type(". .venv/bin/activate")  # The other pages assume this step from the README.
-            for block in BLOCKS[name]:
+            for block in page:
                 if block.not_run:
                     if block.language == "sh":
                         reader.look_up(window, block)

@@ -9,7 +9,6 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from hashlib import sha256
 from pathlib import Path
-from unittest.mock import ANY
 
 import pytest
 import uvloop
@@ -20,7 +19,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.tls import TlsConfig
 from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft.membership import Introduction
-from deskraft.node.transport import certificates, handshake
+from deskraft.node.transport import certificates
 from deskraft.node.transport.certificates import Certificate, Certificates, is_for
 from deskraft.node.transport.handshake import Dialler, LinkError, Listener, Party
 from scripts.tools.members.mesh import LINES, STRANGER, WELCOME, Net, read_until_closed, until
@@ -211,20 +210,6 @@ async def test_tls_requirement_in_raft_log_overrides_config_file(
         assert one.mesh.use(office.of("n1", mode)) == []
     assert not one.mesh.log_should_require()
     await until(lambda: "n2" in one.up and "n1" in two.up)
-
-
-@pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
-async def test_peer_that_ignores_tls_hello_is_dialled_in_plaintext(
-    net: Net, office: CertificateAuthority, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Release 0.2.0 mistakes a TLS ClientHello for the start of a long hello, and waits silently for the rest."""
-    monkeypatch.setattr(handshake, "_HELLO_BEGINS", ANY)  # Accept any first bytes, as release 0.2.0 does.
-    two = await net.end("n2")
-    one = await net.end("n1", certificate=office.of("n1", "accept"))
-    await until(lambda: "n2" in one.up and "n1" in two.up, 8.0)
-    one.send("n2", b"hello")
-    await until(lambda: b"hello" in two.payloads("n1"))
 
 
 @pytest.mark.usefixtures("skipped_waits")

@@ -22,9 +22,9 @@ test("a node that misses a poll keeps its certificates, and a renewal removes th
   assert.deepEqual(idsOf(collect({ n1: null, n2: { expiries: [] } }, true, 2_000)), ["n1"]);
 });
 
-test("a slow line replaces an older node's slow links, but no other node's problem", () => {
+test("a slow line replaces that node's other problems, but no other node's", () => {
   const common = { state: "degraded", may_fail: 0 };
-  const n1 = { ...common, problems: [...problems("slow-link", "n2", "n3"), ...problems("clock", "n2")] };
+  const n1 = { ...common, problems: [...problems("clock", "n3"), ...problems("clock", "n2")] };
   const n2 = { ...common, problems: problems("slow-link", "n3"), condition: { slow_lines: ["n3"] } };
   const combined = withSlowLines(n1, { n1, n2, n3: null });
   assert.deepEqual(combined.problems, [...problems("slow-line", "n3"), ...problems("clock", "n2")]);

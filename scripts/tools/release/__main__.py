@@ -24,6 +24,7 @@ from scripts.tools.release import (
     checksums,
     cluster_fixture,
     fixtures,
+    manual,
     record_fixtures,
     wheel,
 )
@@ -201,15 +202,17 @@ def main(argv: Sequence[str] | None = None) -> int:
         shutil.copy(wheel.build(Path(made)), folder)
         asyncio.run(cluster_fixture.record(folder, VERSION, Path(made)))
     record_fixtures.make(folder, version)
+    manual.record(ROOT, folder)
     if not _pin_rules(version):
         shutil.rmtree(folder)
         return _refuse(
             "the recorded logs would not pin the rules: add tests for the gaps that are listed above"
         )
-    checksums.add_new(replacing=version)
+    checksums.add_new(replacing=version, dropped=fixtures.drop_replaced(fixtures.releases()[-2]))
     size_kib = sum(file.stat().st_size for file in folder.iterdir()) >> 10
     print(
-        f"{folder.relative_to(ROOT)}: {size_kib} KiB. Run ./scripts/test all; then\n"
+        f"{folder.relative_to(ROOT)}: {size_kib} KiB. Empty PERMITTED in "
+        "scripts/tools/release/surface/permitted.py, and run ./scripts/test all; then\n"
         f"  git add --all && git commit -m 'Release {version}'\n"
         f"  git tag --annotate v{version} --message 'Deskraft {version}'\n"
         f"  ./scripts/release --artifacts build/{version}"

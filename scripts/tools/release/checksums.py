@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from hashlib import sha256
 from pathlib import Path
 
@@ -25,9 +26,16 @@ def found(root: Path = KEPT) -> dict[str, str]:
     return {path.relative_to(root).as_posix(): sha256(path.read_bytes()).hexdigest() for path in files}
 
 
-def add_new(root: Path = KEPT, *, replacing: str = "") -> None:
-    """Add the checksums of unlisted files. `replacing` names an untagged, re-recorded release whose old checksums are discarded."""
-    before = {name: checksum for name, checksum in listed(root).items() if Path(name).parts[0] != replacing}
+def add_new(root: Path = KEPT, *, replacing: str = "", dropped: Collection[str] = ()) -> None:
+    """Add the checksums of unlisted files, and remove those of the `dropped` files.
+
+    `replacing` names an untagged, re-recorded release whose old checksums are discarded.
+    """
+    before = {
+        name: checksum
+        for name, checksum in listed(root).items()
+        if Path(name).parts[0] != replacing and name not in dropped
+    }
     lines = (f"{checksum}  {name}\n" for name, checksum in sorted((found(root) | before).items()))
     (root / NAME).write_text("".join(lines), encoding="utf-8")
 

@@ -18,7 +18,7 @@ export const hasPassword = () => withPassword;
 /** Insert the identities card after the password card, and hide the password card if the account has no password. */
 export async function showIdentities(container) {
   withPassword = true;
-  // Ignore errors: the other cards report them, and nodes on an older release lack this endpoint.
+  // Ignore errors, because the other cards report them.
   const body = await api.get(PATH).catch(() => null);
   if (!body?.providers.length) return;
   withPassword = body.has_password;

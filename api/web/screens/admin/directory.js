@@ -21,8 +21,7 @@ export function directoryFields(settings) {
       field(t("shownTo"), shown, t("shownToHint")),
     ],
     read: () => ({
-      // A node of an earlier release has no such setting, and would refuse it.
-      organisation_kind: settings.organisation_kind && kind.value,
+      organisation_kind: kind.value,
       directory: directory.value,
       default_shown_to: shown.value,
     }),

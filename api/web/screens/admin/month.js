@@ -64,7 +64,7 @@ function item(kind, text, ...remarks) {
 const saleItem = ({ kind, unit, amount, date = "", until = "", reason = "" }) =>
   item(kind, `${t(`month.sale.${kind}`)}: ${signedText(amount, unit)}`, datesText(date, until), reason);
 
-/** Return what a row may be invoiced for. A node on an older release reports no flat rates and no fixed desks. */
+/** Return what a row may be invoiced for. */
 const itemsOf = ({ sales = [], flat_rates: rates = [], fixed_desks: desks = [] }) => [
   ...sales.map(saleItem),
   ...rates.map((rate) =>

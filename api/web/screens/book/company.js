@@ -201,7 +201,7 @@ export class Company {
 
   /**
    * Fetch the colleagues present on a date, as [{login, seat_id, starts_at, ends_at, followed}]. Return an empty list on
-   * an API error, as from an older node.
+   * an API error.
    */
   async readPeople(spaceId, date) {
     try {

@@ -101,22 +101,19 @@ export function bestVerdict(verdicts, answers, leaderId) {
 
 /**
  * Return the verdict with the problem "slow-line" for each node that any of the `verdicts` blames for its line. Any
- * node's report counts, because a node up to 0.10.1 reports no slow line, and may call the cluster healthy.
+ * node's report counts, because the nodes notice a slow line at different times.
  */
 export function withSlowLines(verdict, verdicts) {
   const witnesses = Object.values(verdicts).filter((own) => own && slowLinesOf(own).length);
   const ids = [...new Set(witnesses.flatMap(slowLinesOf))].sort();
   if (!ids.length) return verdict;
-  // An older node reports a slow line as a slow link at both of its ends.
-  const isOlder = !verdict.condition?.slow_lines;
-  const isExplained = ({ node_id: id, kind }) => ids.includes(id) || (isOlder && kind === "slow-link");
   return {
     ...verdict,
     state: verdict.state === "healthy" ? "degraded" : verdict.state,
     may_fail: Math.min(verdict.may_fail, ...witnesses.map((own) => own.may_fail)),
     problems: [
       ...ids.map((id) => ({ node_id: id, kind: "slow-line" })),
-      ...verdict.problems.filter((problem) => !isExplained(problem)),
+      ...verdict.problems.filter((problem) => !ids.includes(problem.node_id)),
     ],
   };
 }
@@ -144,7 +141,7 @@ export function reportCollector(field) {
   const reports = new Map();
   return (verdicts, isDirect, now = performance.now()) => {
     for (const [id, verdict] of Object.entries(verdicts)) {
-      const items = verdict?.[field] ?? []; // An older node lacks the field.
+      const items = verdict?.[field] ?? [];
       if (items.length) reports.set(items[0].node_id, { items, at: now });
       else if (verdict && isDirect) reports.delete(id);
     }

@@ -1,6 +1,6 @@
 """The question before a cancellation whose refund has expired, as after the renewal of a monthly plan.
 
-Only holders of a plan or of desk hours are asked, and only in a terminal, so that earlier releases' scripts meet no prompt.
+Only holders of a plan or of desk hours are asked, and only in a terminal, so that scripts meet no prompt.
 """
 
 from __future__ import annotations

@@ -89,7 +89,7 @@ async def ask_verdicts(client: Client, views: Sequence[NodeView]) -> list[Verdic
     async def ask(server: str) -> Verdict | None:
         try:
             return await client.verdict(server)
-        except DeskraftError:  # Nodes before 0.8.0 have no verdict.
+        except DeskraftError:
             return None
 
     # A proxy may send each request to a different node, so every node is also asked at its own URL.

@@ -10,6 +10,7 @@
 | Python names, signatures and types | the imported client | `library` |
 | keys of `cluster.yml` | the parser, given variations of `every_key.yml` | `config` |
 
-`recording` combines these parts, and `permitted` lists the few allowed incompatibilities. No module here imports Deskraft until
+`recording` combines these parts, `promised` keeps what the user documents show, and `permitted` lists the few
+allowed incompatibilities. No module here imports Deskraft until
 `__main__` has chosen the source tree to import it from.
 """

@@ -1,6 +1,6 @@
 """Records and compares the Python client's importable names, signatures and types.
 
-Objects are inspected at run time, because the blocking methods, lazy exports and deprecated names exist only then. griffe lists
+Objects are inspected at run time, because the blocking methods and lazy exports exist only then. griffe lists
 each module's definitions and checks parameter changes. Classes are compared by their members, so a class may be moved or
 renamed as long as its public name stays. A record's constructor is compared only if the record is importable and some method
 accepts it.
@@ -35,7 +35,6 @@ _PROTOCOLS = {
     "__getitem__",
     "__len__",
 }
-_READS_AS_DICT = {"__getitem__", "__iter__", "__len__", "get", "keys", "values", "items"}
 _KINDS = {
     "POSITIONAL_ONLY": griffe.ParameterKind.positional_only,
     "POSITIONAL_OR_KEYWORD": griffe.ParameterKind.positional_or_keyword,
@@ -106,16 +105,11 @@ def defined_names(module_name: str) -> list[str]:
 
 
 def describe(names: dict[str, list[str]]) -> Library:
-    """Import and describe the given names, listed by module. Skip the modules and names that cannot be imported."""
+    """Import and describe the given names, listed by module."""
     library = Library()
     for module_name, wanted in names.items():
-        try:
-            module = importlib.import_module(module_name)
-        except ImportError:
-            continue
-        library.modules[module_name] = {
-            name: _member(getattr(module, name), library) for name in wanted if hasattr(module, name)
-        }
+        module = importlib.import_module(module_name)
+        library.modules[module_name] = {name: _member(getattr(module, name), library) for name in wanted}
     return library
 
 
@@ -124,14 +118,6 @@ def _member(value: Any, library: Library, *, bound: bool = False) -> Member:
         return Member("class", _union(value, library))
     if not inspect.isroutine(value):
         return Member("value")
-    if not callable(
-        value
-    ):  # In the first release, a blocking method is a descriptor that wraps the asynchronous method.
-        inner = _member(value.__wrapped__, library, bound=True)
-        returned = [
-            Type(each.name.replace("AsyncIterator", "Iterator"), each.arguments) for each in inner.type
-        ]
-        return Member("function", returned, inner.parameters)
     signature, scope = inspect.signature(value), getattr(inspect.unwrap(value), "__globals__", {})
     returned = _union(signature.return_annotation, library, scope)
     parameters = _parameters(signature, library, scope)[bound:]
@@ -178,7 +164,7 @@ def _union(hint: Any, library: Library, scope: dict[str, Any] | None = None) -> 
 
 
 def _is_ours(kind: type) -> bool:
-    return kind.__module__.partition(".")[0] in ("deskraft", "client")
+    return kind.__module__.partition(".")[0] == "deskraft"
 
 
 def _class(kind: type, library: Library) -> Class:
@@ -298,8 +284,6 @@ class Comparison:
                 self._compared.add(pair)
                 self._pending.append(pair)
             return True
-        if expected.name == "dict" and not is_input and given.name in self._new.classes:
-            return self._new.classes[given.name].members.keys() >= _READS_AS_DICT
         if given.name.startswith("='") and expected.name == "str":
             return True
         # String literals in results are open sets, so new values are allowed.

@@ -40,18 +40,9 @@ class Surface(Struct, dict=True):
         return http.routes(self.openapi)
 
 
-def released() -> dict[str, Path]:
-    """Return the path of each release's `surface.json.xz`, by the name of its fixture directory."""
-    return {file.parent.name: file for file in sorted((ROOT / "tests" / "fixtures").glob(f"*/{FILE_NAME}"))}
-
-
 def record(source: Path, file: Path, *, steps: int | None = None, forked: bool = False) -> Surface:
-    """Record the public interface of the source tree `source` in a subprocess. Raise CalledProcessError on failure.
-
-    The Python names of all earlier releases are also looked up, since modules do not list their deprecated names.
-    """
+    """Record the public interface of the source tree `source` in a subprocess. Raise CalledProcessError on failure."""
     command = [sys.executable, "-m", "scripts.tools.release.surface", str(source), str(file)]
-    command += [f"--earlier={each}" for each in released().values()]
     command += [] if steps is None else [f"--steps={steps}"]
     if forked:
         command.append("--forked")

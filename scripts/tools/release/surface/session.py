@@ -39,15 +39,16 @@ class Step(Struct, frozen=True):
     output: Node
 
 
-def script(release: str = "") -> list[str]:
-    """Return the lines of session.txt up to the release's `==` marker, or all lines if the release has no marker."""
-    lines = SCRIPT.read_text(encoding="utf-8").partition(f"\n== {release}\n")[0].splitlines()
+def script() -> list[str]:
+    """Return the steps of session.txt."""
+    lines = SCRIPT.read_text(encoding="utf-8").splitlines()
     return [line for line in lines if line and not line.startswith(("#", "=="))]
 
 
 def mark_release(release: str) -> None:
-    """Move or add the release's `==` marker to the end of session.txt, to show that the release recorded all steps above it."""
-    text = SCRIPT.read_text(encoding="utf-8").replace(f"== {release}\n", "")
+    """Move the `==` marker to the end of session.txt, to show that the release recorded all steps above it."""
+    lines = SCRIPT.read_text(encoding="utf-8").splitlines(keepends=True)
+    text = "".join(line for line in lines if not line.startswith("=="))
     SCRIPT.write_text(f"{text}== {release}\n", encoding="utf-8")
 
 

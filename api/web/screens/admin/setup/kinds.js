@@ -14,10 +14,7 @@ export const PRIVATE = { directory: "known", default_shown_to: "nobody" };
 // A new office has no groups, so it is one team. With "groups", nobody would see anybody.
 const ONE_TEAM = { directory: "everyone", default_shown_to: "everybody" };
 
-/** Return the kind of organisation in the settings. A node of an earlier release has none. */
-export const kindOf = (settings) => settings.organisation_kind ?? "office";
-
-export const isCoworking = (settings) => kindOf(settings) === "coworking";
+export const isCoworking = (settings) => settings.organisation_kind === "coworking";
 
 /** Return how well members see each other. Colleagues need to find each other for meetings, but strangers must not. */
 export const privacyFor = (settings, registration) =>
@@ -48,5 +45,5 @@ export function kindField(settings) {
     title: t(`setup.kind.${value}`),
     hint: t(`setup.kind.${value}.hint`),
   }));
-  return optionsField("organisation_kind", t("setup.kind"), options, kindOf(settings));
+  return optionsField("organisation_kind", t("setup.kind"), options, settings.organisation_kind);
 }

@@ -5,7 +5,7 @@ import { api } from "../../../lib/requests.js";
 import { change, changedOf, fieldset, t, whenChanged } from "../common.js";
 import { limitFields } from "../limits.js";
 import { domainsField } from "../registration.js";
-import { DEFAULTS, isCoworking, kindOf, optionsField, PRIVATE, privacyFor } from "./kinds.js";
+import { DEFAULTS, isCoworking, optionsField, PRIVATE, privacyFor } from "./kinds.js";
 
 /**
  * Default limits. They stop one member from booking up the office, but still allow a desk and a meeting room at the
@@ -70,11 +70,11 @@ export function rules(guide) {
   // Limits are suggested only for a space without limits. Settings of the whole cluster are suggested only while it
   // also has no members, and privacy only if no administrator has changed it.
   guide.isNewSpace ??= !isSet(held.space.policy);
-  const isFirst = guide.isNewSpace && guide.rulesKind !== kindOf(settings);
+  const isFirst = guide.isNewSpace && guide.rulesKind !== settings.organisation_kind;
   const isNewCluster = guide.isNewSpace && !setup.has_members;
   guide.setsPrivacy ??= isNewCluster && isEmpty(changedOf(settings, PRIVATE));
   const isUndecided = isFirst && isNewCluster && ["open", "invitation"].includes(settings.registration);
-  const { registration } = isUndecided ? DEFAULTS[kindOf(settings)] : settings;
+  const { registration } = isUndecided ? DEFAULTS[settings.organisation_kind] : settings;
   const who = registrationFields(settings, registration, setup.has_mail);
 
   const privacy = () => guide.setsPrivacy && privacyFor(settings, who.read().registration);
@@ -101,7 +101,7 @@ export function rules(guide) {
     ],
     async save() {
       await saveSettings(settings, { ...who.read(), ...privacy() });
-      guide.rulesKind = kindOf(settings);
+      guide.rulesKind = settings.organisation_kind;
       const policy = { ...limits.read(), ...sale?.read() };
       const horizon_days = Math.max(ROOM_HORIZON_DAYS, policy.horizon_days ?? 0);
       const ofRooms = guide.limitsRooms && { room_policy: { horizon_days } };

@@ -13,7 +13,7 @@ import { matchSeats, placeFields, typedOf } from "../places.js";
 import { planEditor } from "../plan.js";
 import { createSpace, hoursFields, nameFields, reviseSpace } from "../space_fields.js";
 import { invitations } from "./invitations.js";
-import { DEFAULTS, kindField, kindOf, PRIVATE } from "./kinds.js";
+import { DEFAULTS, kindField, PRIVATE } from "./kinds.js";
 import { rules, saveSettings } from "./rules.js";
 
 const answers = (makeFields) => (guide) => {
@@ -30,7 +30,7 @@ const answers = (makeFields) => (guide) => {
 
 /** Store whether this is an office or a coworking, and suggest its weekdays for a space that is not created yet. */
 async function saveKind(guide, kind) {
-  if (kind !== kindOf(guide.settings)) {
+  if (kind !== guide.settings.organisation_kind) {
     // An earlier answer of "office" may have opened the directory. A cluster with members keeps its settings.
     const privacy = kind === "coworking" && !guide.setup.has_members && PRIVATE;
     await saveSettings(guide.settings, { organisation_kind: kind, ...privacy });
