@@ -151,6 +151,7 @@ Code = Literal[
     "import-refused",  # Some rows cannot be imported; the result is `Imported`.
     # Booking policies (booking/decision.py). The result of each refusal is the violated `Limit`.
     "barred",  # An administrator has barred the user from booking at that time.
+    "after-last-day",  # The time is after the last day of the user's membership.
     "reserved",  # The seat is reserved for groups that the user is not in.
     "beyond-horizon",
     "too-long",

@@ -22,6 +22,7 @@ from msgspec import Meta
 from deskraft.statemachine.accounts.audit.model import AuditCommand, AuditEvent
 from deskraft.statemachine.accounts.choices.model import ChoiceCommand, ChoiceEvent
 from deskraft.statemachine.accounts.deletion.model import DeletionCommand, DeletionEvent
+from deskraft.statemachine.accounts.departures.model import DepartureCommand, DepartureEvent
 from deskraft.statemachine.accounts.display_names.model import DisplayNameCommand
 from deskraft.statemachine.accounts.factors.model import FactorCommand, FactorEvent
 from deskraft.statemachine.accounts.groups.model import GroupCommand, GroupEvent
@@ -85,6 +86,7 @@ Command = (
     AuditCommand
     | ChoiceCommand
     | DeletionCommand
+    | DepartureCommand
     | TransferCommand
     | DisplayNameCommand
     | FactorCommand
@@ -137,6 +139,7 @@ Event = (
     AuditEvent
     | ChoiceEvent
     | DeletionEvent
+    | DepartureEvent
     | FactorEvent
     | GroupEvent
     | LoginThrottleEvent

@@ -10,6 +10,7 @@ from deskraft.statemachine.booking.bookings.placement import missing_place
 
 REFUSALS_FOR_FRONT_DESK = (
     "barred",
+    "after-last-day",
     "cancelled-by-staff",
     "no-pass",
     "too-late-to-cancel",

@@ -89,7 +89,7 @@ ROUTES = Routes()
     {201: AssignmentView},
     body=AssignBody,
     problems=(
-        "not-found", "forbidden", "unknown-seat", "user-not-found", "person-blocked", "past", "seat-assigned",
+        "not-found", "forbidden", "unknown-seat", "user-not-found", "person-blocked", "after-last-day", "past", "seat-assigned",
         "not-a-desk", "affected-changed", "too-many-affected", "too-many-assignments", "no-room", "rules-changed",
     ),
     example={"seat_id": "A3", "user_id": "0193a5c0-7b1e-7c3a-9f10-5d2e8b6a4c01", "from": "2026-12-01", "weekdays": ["mon", "tue"]},

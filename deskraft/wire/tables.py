@@ -69,6 +69,13 @@ class ImportView(Struct, frozen=True):
             description="The first questions and errors of a staff list's rows that wait. `skipped_by_reason` counts these rows."
         ),
     ] = []
+    ending_bookings: Annotated[
+        int,
+        Meta(
+            description="Desk bookings after the last days that this list sets. They are cancelled seven days after the block."
+        ),
+    ] = 0
+    ending_fixed_desks: Annotated[int, Meta(description="Fixed desks that end likewise.")] = 0
 
 
 class ImportJobView(Struct, frozen=True):

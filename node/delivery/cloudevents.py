@@ -29,6 +29,7 @@ from msgspec import Struct
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing
+from deskraft.statemachine.accounts.departures.model import LastDaySet, LeaversBlocked
 from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorChecked, FactorsChanged
 from deskraft.statemachine.accounts.groups.model import GroupRemoved, GroupsChanged, GroupSet
 from deskraft.statemachine.accounts.login_throttle.model import LogInsFailed
@@ -672,6 +673,12 @@ def _rows_held(event: RowsHeld) -> PublicEvent:
     )
 
 
+def _last_day_set(event: LastDaySet) -> PublicEvent:
+    public_event = _user_event("last-day-set", event, "by_user_id")
+    public_event.data["last_day"] = date.fromordinal(event.last_day).isoformat() if event.last_day else None
+    return public_event
+
+
 def _address_confirmed(event: AddressConfirmed) -> PublicEvent:
     return _user_event("address-confirmed", event)
 
@@ -766,6 +773,8 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     RequestsWaiting: _requests_waiting,
     ApplicantsWaiting: _applicants_waiting,
     RowsHeld: _rows_held,
+    LastDaySet: _last_day_set,
+    LeaversBlocked: lambda event: _user_event("leavers-blocked", event, "waiting"),
     SinkChanged: _sink_changed,
     ClusterBorn: _cluster_bootstrapped,
     SecurityNoted: lambda it: PublicEvent(

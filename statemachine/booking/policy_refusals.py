@@ -29,6 +29,7 @@ class PolicyRefusal(Struct, frozen=True, kw_only=True):
 
 POLICY_REFUSALS: dict[Code, PolicyRefusal] = {
     "barred": PolicyRefusal(cause="time", may_wait=True, any_slot=True),
+    "after-last-day": PolicyRefusal(cause="time", may_wait=False, any_slot=True),
     "reserved": PolicyRefusal(cause="seat", may_wait=True, any_slot=False),
     "beyond-horizon": PolicyRefusal(cause="time", may_wait=False, any_slot=False),
     "too-long": PolicyRefusal(cause="length", may_wait=False, any_slot=False),

@@ -15,6 +15,7 @@ from sys import maxsize
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit.store import AuditLog
+from deskraft.statemachine.accounts.departures.store import DepartureStore
 from deskraft.statemachine.accounts.registration.store import RegistrationStore
 from deskraft.statemachine.accounts.security_log.store import SecurityLog
 from deskraft.statemachine.accounts.sso.store import SsoStore
@@ -85,6 +86,7 @@ class Tables:
         self.accounts = AccountStore(self.views, self.changes, self.sso, self.discarded, self.meter)
         self.registration = RegistrationStore(self.timers)
         self.held_rows = HeldRowStore(self.meter)
+        self.departures = DepartureStore(self.timers, self.changes)
         self.spaces = SpaceStore(self.changes)
         self.occupancy = Occupancy(self.meter)
         self.assignments = self.occupancy.assignments

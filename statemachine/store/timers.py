@@ -23,6 +23,7 @@ RECHECK_DUE = "k:"
 CHANGE_DUE = "c:"
 LOT_DUE = "x:"
 REFUND_DUE = "y:"
+DEPARTURE_DUE = "l:"
 # Stale heap entries allowed beyond twice the number of live timers.
 STALE_DUES_KEPT = 1_000
 

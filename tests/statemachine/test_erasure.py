@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount, UnusedAccount
+from deskraft.statemachine.accounts.departures.model import Departure
 from deskraft.statemachine.accounts.factors.model import Factor, UserFactors
 from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, PendingReset
 from deskraft.statemachine.accounts.registration.model import Invite, RegisterUser
@@ -119,6 +120,8 @@ def _add_rows(world: World) -> None:
     accounts.put_factors(UserFactors(ID, (Factor("app", f"{MARK}'s phone", b"seed", None),), ()))
     accounts.put_reset(PendingReset(ID, "reset", b"r" * 32, now_ms, "1.0"))
     accounts.services[ID] = ServiceAccount(ID, MARK)
+    if state.version >= SINCE["Departure"]:
+        state.departures.put(Departure(ID, 750_000, False, "coming", due_ms=0))
     if state.version >= SINCE["HeldRow"]:
         state.held_rows.put(HeldRow("row", "question", 2, f"{MARK}@new.example", (ID, "bob"), (ID,)))
     state.sso.put_identity(LinkedIdentity(PROVIDER.id, f"{MARK}-subject", ID, now_ms))

@@ -29,7 +29,7 @@ from deskraft.api.booking.passes.views import passes_of
 from deskraft.api.booking.series.reads import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.json_encoding import pre_encoded
-from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
+from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, optional_date, zone_of
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.endpoint import CURSOR
@@ -50,6 +50,7 @@ from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view
 from deskraft.node.replica import Replica
 from deskraft.statemachine.accounts.addresses import has_joined
+from deskraft.statemachine.accounts.departures.desks import holds_desks
 from deskraft.statemachine.accounts.personal_invitations.rules import open_invitation
 from deskraft.statemachine.accounts.security_log.model import SecurityRecord
 from deskraft.statemachine.accounts.sessions.model import Session
@@ -294,6 +295,8 @@ def profile_view(state: State, user: User) -> ProfileView:
     """Return the user's profile, without any secrets."""
     account_status = state.accounts.statuses.get(user.id)
     blocked_at_ms = account_status.blocked_at_ms if account_status is not None else 0
+    departure = state.departures.by_user.get(user.id)
+    desks_end_ms = departure.due_ms if departure is not None and departure.has_ended else 0
     invitation_view = None
     if (invitation := open_invitation(state, user.id)) is not None:
         invitation_view = OpenInvitationView(
@@ -317,6 +320,9 @@ def profile_view(state: State, user: User) -> ProfileView:
         email=state.notifications.imported_address(user.id) or None,
         joined=has_joined(state, user.id),
         invitation=invitation_view,
+        last_day=optional_date(state.departures.last_day_of(user.id)),
+        desks_end_at=instant_of_ms(desks_end_ms) if desks_end_ms else None,
+        holds_desks=bool(blocked_at_ms) and holds_desks(state, user.id),
     )
 
 

@@ -32,6 +32,9 @@ SEARCH = Parameter(
 ROLE = choice("role", ("user", "admin"), "Only users with this role.")
 STAFF = choice("staff", ("yes", "no"), "Only users who are staff of some space, or of none.")
 BLOCKED = choice("blocked", ("yes", "no"), "Only users who are blocked, or are not.")
+HOLDS_DESKS = choice(
+    "holds_desks", ("yes",), "Only blocked users who still have a fixed desk or a coming desk booking."
+)
 JOINED = choice("joined", ("yes", "no"), "Only users who can log in, or have yet to choose a password.")
 DUPLICATES = choice(
     "duplicates",

@@ -30,6 +30,7 @@ class AccountIndex:
     def __init__(self, state: State) -> None:
         self._state = state
         self.listed_ids: list[str] = []  # The active accounts that an earlier list has named.
+        self.blocked_ids: list[str] = []  # The blocked ones.
         self.imported = 0  # The number of those that an import created.
         # The listed accounts that no row matches, each with the words of its name.
         self.missing: dict[str, frozenset[str]] = {}
@@ -56,7 +57,11 @@ class AccountIndex:
                 self._add("address", listing.address.lower(), user_id)
             if listing.display_name != state.accounts.users[user_id].display_name:
                 self._add("name", name_key(listing.display_name), user_id)
-            if not is_blocked(state, user_id) and user_id not in state.accounts.services:
+            if user_id in state.accounts.services:
+                continue
+            if is_blocked(state, user_id):
+                self.blocked_ids.append(user_id)
+            else:
                 self.listed_ids.append(user_id)
                 self.imported += listing.is_synced
 

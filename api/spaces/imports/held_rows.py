@@ -15,7 +15,7 @@ from deskraft.api.spaces.imports.identity import Identity, digest_of, person_dig
 from deskraft.api.spaces.imports.person import Person, StaffOptions, preview_values
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.table import Row, Table
-from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.spaces.imports.reader.vocabulary import is_out
 from deskraft.statemachine.accounts.addresses import is_given_up
 from deskraft.statemachine.limits import MAX_HELD_ACCOUNTS, MAX_HELD_ROWS
 from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows
@@ -38,7 +38,7 @@ def concerns_whole_file(row: Row, error: LineView) -> bool:
     if error.code != "ambiguous-row":
         return False
     is_in_section = bool(row.get("team") or row.get("status"))
-    return is_in_section or meaning("employment", error.value.rpartition(":")[2]) == "left"
+    return is_in_section or is_out(error.value.rpartition(":")[2])
 
 
 class Holding:

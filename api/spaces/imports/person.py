@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from msgspec import Struct
 
+from deskraft.api.core.local_time import optional_date
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.statemachine.state import State
@@ -49,7 +50,10 @@ class StaffOptions:
 
 
 class Person(Struct, gc=False):
-    """What all rows of one person say. `groups` and `has_left` are None if the list has no column for them."""
+    """What all rows of one person say. `groups` is None if the list has no column for it.
+
+    `has_left`, `has_ended` and `last_day` are the fields of a `Standing`.
+    """
 
     line: int
     row_key: str  # The `Identity.key` of the first row.
@@ -61,6 +65,8 @@ class Person(Struct, gc=False):
     address: str
     groups: tuple[str, ...] | None
     has_left: bool | None
+    has_ended: bool = False
+    last_day: int | None = None
 
 
 def warn(ledger: Ledger, row: Row, field: str, code: str, login: str, *details: str) -> None:
@@ -77,5 +83,6 @@ def preview_values(person: Person, group_ids: Iterable[str], ledger: Ledger) -> 
         "employee_id": person.employee_id,
         "groups": ", ".join(ledger.new_groups.get(group_id, group_id) for group_id in group_ids),
         "blocked": "yes" if person.has_left else "",
+        "last_day": optional_date(person.last_day or 0) or "",
     }
     return {name: text for name, text in values.items() if text}

@@ -24,6 +24,7 @@ from deskraft.api.spaces.imports import attendees, history
 from deskraft.api.spaces.imports.booking_warnings import NOT_CHANGED, has_other_note
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
+from deskraft.api.spaces.imports.last_days import LastDays
 from deskraft.api.spaces.imports.people import StaffList
 from deskraft.api.spaces.imports.person import StaffOptions
 from deskraft.api.spaces.imports.person_changes import Changes, people_command
@@ -132,6 +133,7 @@ class Review:
         self._staff_options = staff_options
         self._new_groups: dict[str, str] = {}  # Names by id.
         self._skip_reasons: Counter[str] = Counter()
+        self._last_days = LastDays(replica.state, replica.now_ms())
         self._staff = StaffList(replica.state, replica.now_ms(), staff_options, self._new_groups)
         self.held: HeldRows | None = None  # The rows of a staff list that wait, if they must be stored.
         self.held_despite_errors: HeldRows | None = None  # The rows to store although the list is refused.
@@ -273,6 +275,8 @@ class Review:
             warnings=all_warnings(table, self.warnings, self._omissions),
             new_groups=list(self._new_groups.values()),
             left=self.counts[LEFT],
+            ending_bookings=self._last_days.bookings,
+            ending_fixed_desks=self._last_days.fixed_desks,
             skipped_by_reason=dict(self._skip_reasons),
             held=first_lines(_one_per_question(self._staff.holding.doubts)),
         )
@@ -318,13 +322,13 @@ class Review:
             self._new_groups,
             staff.matcher.succeeded_ids,
             staff.index,
+            self._last_days,
         )
         # The person of a row with an error, or of a held row, is not missing.
         expected_ids = []
         if options.sync and not self.errors:
-            expected_ids = [
-                user_id for user_id in staff.index.listed_ids if user_id not in staff.holding.accounts
-            ]
+            listed_ids = chain(staff.index.listed_ids, staff.index.blocked_ids)
+            expected_ids = [user_id for user_id in listed_ids if user_id not in staff.holding.accounts]
         for plan in changes.plans(table, expected_ids):
             assert isinstance(plan.command, ImportPeople)
             actions = rules.check_people_rows(self._replica.state, plan.command, accounts)

@@ -66,18 +66,20 @@ def limits_json(
 
     Return empty bytes if no limit applies to the user. An empty `reader_id` is anonymous, and gets the field `new_member`.
     """
-    if not (state.spaces.rules or state.accounts.own_limits):
+    is_gone = state.departures.is_gone_on(reader_id, day.toordinal())
+    if not (state.spaces.rules or state.accounts.own_limits or is_gone):
         return b""
     policy = policies.policy_for(state, reader_id, space.id) or NO_POLICY
     own_limits = state.accounts.own_limits.get(reader_id)
     pays = is_required_somewhere(state, reader_id, space.id)
-    if (
+    is_unlimited = (
         policy == NO_POLICY
         and own_limits is None
         and not state.spaces.exclusive
         and not pays
         and space.id not in state.spaces.rooms
-    ) or (reader_id and policies.is_administrator(state, reader_id)):
+    ) or (reader_id and policies.is_administrator(state, reader_id))
+    if is_unlimited and not is_gone:
         return b""
     cache_key = (
         policy,
@@ -130,6 +132,8 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
         """Check only the user's limits for rooms. The full `decide` would also apply the gap of this particular room."""
         if (start_cell + (first + 1) * space.slot_cells) * CELL_MS <= now_ms:
             return "past", None
+        if state.departures.is_gone_on(reader_id, day.toordinal()):
+            return decide(first, slots)
         want = replace(place(first, slots), seat_id=room_id)
         return personal_limits.check_limits(state, context, reader_id, reader_id, want, None, ())
 

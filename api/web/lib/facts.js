@@ -25,15 +25,22 @@ export const REFUSALS_BY_OTHER_BOOKINGS = [
   "too-much-that-week",
   "too-much-that-month",
 ];
-export const REFUSALS_BY_TIME = ["barred", "beyond-horizon", "too-late-to-book"];
+export const REFUSALS_BY_TIME = ["barred", "after-last-day", "beyond-horizon", "too-late-to-book"];
 export const REFUSALS_FOR_FRONT_DESK = [
   "barred",
+  "after-last-day",
   "cancelled-by-staff",
   "no-pass",
   "too-late-to-cancel",
   "too-many-releases",
 ];
-export const REFUSALS_OF_ANY_SLOT = ["barred", "seated-elsewhere", "seated-in-another-space", "too-close"];
+export const REFUSALS_OF_ANY_SLOT = [
+  "barred",
+  "after-last-day",
+  "seated-elsewhere",
+  "seated-in-another-space",
+  "too-close",
+];
 export const RENEWAL_PAGE = "docs/operating/runbook/certificate.md";
 export const SEGMENT_PAGE = "docs/operating/runbook.md#no-node-has-an-intact-segment";
 export const UNUSED_WITHIN_MS = 60000;

@@ -5,6 +5,7 @@ from __future__ import annotations
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing
+from deskraft.statemachine.accounts.departures.model import LastDaySet, LeaversBlocked
 from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorChecked, FactorsChanged
 from deskraft.statemachine.accounts.groups.model import Group, GroupRemoved, GroupsChanged, GroupSet
 from deskraft.statemachine.accounts.login_throttle.model import LogInsFailed
@@ -186,6 +187,8 @@ EVERY_EVENT: tuple[Event, ...] = (
     RequestsWaiting("hq", "bob", 3, AT_MS),
     ApplicantsWaiting("bob", 2, AT_MS),
     RowsHeld("bob", 2, AT_MS),
+    LastDaySet("ann", 739_981, "root", AT_MS),
+    LeaversBlocked("bob", 2, AT_MS),
     MailTextSet("hq", "en", "confirmed", "root", AT_MS),
     ReportDue("ann", 12 * 2026 + 11, AT_MS),
     SinkChanged("hook", "created", "root", AT_MS),

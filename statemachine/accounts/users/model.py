@@ -44,6 +44,7 @@ class Listing(Record, frozen=True):
     - `staff_of`: the staff roles that the list's block has suspended.
     - `is_unblocked`: an administrator lifted the list's block, and no list has said since whether the person
       is here.
+    - `last_day`: the future leaving date in the list, as an ordinal; 0 if it had none.
     """
 
     employee_id: str = ""
@@ -55,6 +56,7 @@ class Listing(Record, frozen=True):
     has_left: bool = False
     staff_of: tuple[str, ...] = ()
     is_unblocked: bool = False
+    last_day: int = 0
 
 
 class AccountStatus(Record, frozen=True):

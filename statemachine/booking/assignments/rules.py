@@ -6,7 +6,7 @@ bookings are kept or cancelled, as when a seat is changed; a kept booking stays 
 waitlist first.
 
 An assignment ends when its seat or space is retired or its holder is erased (`ending.py`). A blocked holder keeps the
-assignment, just as they keep their bookings.
+assignment, unless the membership has ended (`accounts/departures`).
 """
 
 from __future__ import annotations

@@ -291,6 +291,13 @@ class BookingStore:
         self._leave_days(booking)
         self._note_ended(booking)
 
+    def replace_ended(self, booking: Booking) -> None:
+        """Replace the record of a booking that is not live with another such record."""
+        assert booking.status not in LIVE
+        self._leave_ended(self.by_id[booking.id])
+        self._replace(booking)
+        self._note_ended(booking)
+
     def _note_ended(self, booking: Booking) -> None:
         if booking.cancelled_at_ms >= booking.start_cell * CELL_MS:
             name = day_name(booking.space_id, booking.start_cell // CELLS_PER_DAY)

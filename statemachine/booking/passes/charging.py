@@ -264,6 +264,13 @@ def charge_ended(
         tables.undo.put(replace(record, refunds=tuple(transaction.refunds), switches=tuple(switches)))
 
 
+def refund_from(tables: Tables, context: ApplyContext, booking: Booking, start_cell: int) -> None:
+    """Refund all that a booking has paid for the time from `start_cell` on, whether used, forfeited or missed."""
+    if (payment := tables.passes.payments.get(booking.id)) is not None:
+        dues = within(payment.dues, 0, start_cell)
+        charge(tables, context, Payment(booking.id, payment.user_id, dues, (), payment.paid, dues), "staff")
+
+
 def forfeit_inside_cutoff(tables: Tables, context: ApplyContext, user_id: str, limit: int) -> None:
     """Mark the time inside the cancellation cutoff as non-refundable, for the user's next `limit` paid bookings.
 

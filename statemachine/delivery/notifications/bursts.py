@@ -5,8 +5,8 @@
 Bookings in a space where an administrator hides names are never announced.
 
 **Approval requests** are announced to the space's staff who subscribe to them. Requests that were decided or cancelled in the
-meantime are not counted; if none remain, nothing is sent. **Applicants** of single sign-on are announced likewise, to the
-administrators, who need not subscribe.
+meantime are not counted; if none remain, nothing is sent. **Applicants** of single sign-on and **leavers** are announced
+likewise, to the administrators, who need not subscribe.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from heapq import nsmallest
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.accounts.choices.rules import is_shown
+from deskraft.statemachine.accounts.departures.model import LeaversBlocked
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import closed_zones, is_staff
 from deskraft.statemachine.delivery.notifications.model import (
@@ -39,6 +40,8 @@ def notify(tables: Tables, context: ApplyContext, name: str) -> None:
         _notify_followers(tables, context, burst)
     elif burst.kind == "requests":
         _notify_staff(tables, context, burst.of_id)
+    elif burst.kind == "leavers":
+        _announce_leavers(tables, context)
     else:
         _notify_administrators(tables, context)
 
@@ -49,6 +52,12 @@ def _notify_administrators(tables: Tables, context: ApplyContext) -> None:
         return
     for user_id in administrators_to_notify(tables, context):
         context.record(ApplicantsWaiting(user_id, waiting, context.now_ms))
+
+
+def _announce_leavers(tables: Tables, context: ApplyContext) -> None:
+    if waiting := len(tables.departures.holding):
+        for user_id in administrators_to_notify(tables, context):
+            context.record(LeaversBlocked(user_id, waiting, context.now_ms))
 
 
 def administrators_to_notify(tables: Tables, context: ApplyContext) -> list[str]:

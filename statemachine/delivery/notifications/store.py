@@ -88,10 +88,10 @@ class NotificationStore:
             _unindex(self.by_address, settings.address.lower(), user_id)
             _unindex(self.by_next_address, settings.next_address.lower(), user_id)
 
-    def gather(self, kind: BurstKind, of_id: str, index: int, now_ms: int) -> None:
+    def gather(self, kind: BurstKind, of_id: str, index: int, now_ms: int, length_ms: int = BURST_MS) -> None:
         """Start a notification burst at log entry `index`, unless the same burst is already pending."""
         if burst_name(kind, of_id) not in self.bursts:
-            self.put_burst(Burst(kind, of_id, index, now_ms + BURST_MS))
+            self.put_burst(Burst(kind, of_id, index, now_ms + length_ms))
 
     def put_burst(self, burst: Burst) -> None:
         """Store a burst and schedule its notification."""

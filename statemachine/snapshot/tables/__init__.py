@@ -33,7 +33,7 @@ _SNAPSHOT_ORDER = """
     signing_keys factors factor_policy sso_settings providers identities applicants provider_sessions
     used_flows resets pass_accounts pass_payments pass_ledger pass_ledger_count pass_ledger_swept
     undo_records undo_placements continuations
-    held_rows
+    held_rows departures
 """
 
 # A declared table that the order omits fails here, so that no snapshot can lack it.

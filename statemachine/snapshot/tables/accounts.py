@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.accounts.deletion.model import LapseSweep, UnusedAccount
+from deskraft.statemachine.accounts.departures.model import Departure
 from deskraft.statemachine.accounts.groups.model import Group
 from deskraft.statemachine.accounts.registration.model import Invitation, RegistrationRule
 from deskraft.statemachine.accounts.service_accounts.model import ServiceAccount
@@ -70,6 +71,18 @@ def _load_own_limits(tables: Tables, limits: OwnLimits) -> None:
     require(limits.user_id not in tables.accounts.own_limits, "duplicate user limits")
     require(limits.user_id in tables.accounts.users, "limits for an unknown user")
     tables.accounts.put_own_limits(limits)
+
+
+@table(
+    "departures",
+    Departure,
+    lambda tables, _: listed(tables.departures.by_user.values()),
+    PersonalData("the last day of a membership", Erasure.DELETED, "profile"),
+)
+def _load_departure(tables: Tables, departure: Departure) -> None:
+    require(departure.user_id not in tables.departures.by_user, "duplicate last day")
+    require(departure.user_id in tables.accounts.users, "last day of an unknown user")
+    tables.departures.put(departure)
 
 
 @table(

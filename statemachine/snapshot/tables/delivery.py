@@ -127,7 +127,8 @@ def _load_mail_text(tables: Tables, text: MailText) -> None:
 )
 def _load_burst(tables: Tables, burst: Burst) -> None:
     owners = tables.accounts.users if burst.kind == "bookings" else tables.spaces.by_id
-    require(burst.kind == "sign-ons" or burst.of_id in owners, "notification burst for an unknown owner")
+    is_for_administrators = burst.kind in ("sign-ons", "leavers")
+    require(is_for_administrators or burst.of_id in owners, "notification burst for an unknown owner")
     require(
         burst_name(burst.kind, burst.of_id) not in tables.notifications.bursts, "duplicate notification burst"
     )

@@ -5,6 +5,7 @@ While a row waits, an address in doubt opens no account (`accounts/addresses.py`
 
 from __future__ import annotations
 
+from deskraft.statemachine.accounts.departures.rules import follow_held_rows
 from deskraft.statemachine.delivery.address_consent.rules import is_address
 from deskraft.statemachine.delivery.notifications.bursts import administrators_to_notify
 from deskraft.statemachine.limits import MAX_HELD_ACCOUNTS, MAX_HELD_ROWS
@@ -41,7 +42,9 @@ def _is_valid(tables: Tables, row: HeldRow) -> bool:
 def hold(tables: Tables, context: ApplyContext, held: HeldRows) -> None:
     """Store the rows, end the reset links of the addresses in doubt, and announce any new doubt."""
     announced = {(row.key, row.question) for row in tables.held_rows.by_key.values()}
+    meant_before = tables.held_rows.meant_ids
     tables.held_rows.replace_all(held.rows)
+    follow_held_rows(tables, context, sorted(meant_before ^ tables.held_rows.meant_ids))
     for row in held.rows:
         for user_id in row.doubted_ids:
             tables.accounts.drop_reset(user_id)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from deskraft.statemachine.accounts.departures.model import Leaving
 from deskraft.statemachine.accounts.users.model import Listing
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
@@ -43,6 +44,7 @@ class NewPerson(Record, frozen=True):
     address: str = ""
     listing: Listing | None = None
     address_from: str = ""
+    leaving: Leaving | None = None  # None if the row leaves the last day alone.
 
 
 class NewGroup(Record, frozen=True):

@@ -23,6 +23,7 @@ from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.addresses import is_given_up
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.choices.rules import give_defaults
+from deskraft.statemachine.accounts.departures import rules as departures
 from deskraft.statemachine.accounts.groups.model import Group, GroupsChanged, GroupSet
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users import rules as users
@@ -108,6 +109,7 @@ def import_people(
         and len(person.display_name) <= MAX_DISPLAY_NAME_CHARS
         and list(person.groups) == sorted(set(person.groups))
         and _is_listing_valid(tables, person)
+        and _is_leaving_valid(person)
         for person in people
     ):
         return context.refuse("malformed")
@@ -190,6 +192,8 @@ def _put_people(
             if tables.version >= gates.NAME_LISTED:
                 listing = replace(listing, display_name=person.display_name)
             users.put_listing(tables, context, user.id, listing)
+        if person.leaving is not None:
+            departures.follow_list(tables, context, actor_id, user.id, person.leaving)
 
 
 def _has_own_id(tables: Tables, person: NewPerson) -> bool:
@@ -198,6 +202,14 @@ def _has_own_id(tables: Tables, person: NewPerson) -> bool:
     if person.listing is not None and owner_id is not None:
         return person.user_id == owner_id
     return person.user_id not in tables.accounts.users
+
+
+def _is_leaving_valid(person: NewPerson) -> bool:
+    leaving = person.leaving
+    if leaving is None:
+        return True
+    is_consistent = person.blocked or not leaving.has_ended
+    return person.listing is not None and is_consistent and departures.is_last_day_valid(leaving.last_day)
 
 
 def _is_listing_valid(tables: Tables, person: NewPerson) -> bool:

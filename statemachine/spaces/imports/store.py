@@ -19,6 +19,7 @@ class HeldRowStore:
         # The remaining attributes are derived.
         self.by_address: dict[str, HeldRow] = {}  # Keyed by lower-case address.
         self.doubted_ids: set[str] = set()
+        self.meant_ids: set[str] = set()  # The accounts that a row may mean.
         self._named_ids: set[str] = set()
 
     def put(self, row: HeldRow) -> None:
@@ -28,6 +29,7 @@ class HeldRowStore:
         if row.address:
             self.by_address[row.address.lower()] = row
         self.doubted_ids.update(row.doubted_ids)
+        self.meant_ids.update(row.user_ids)
         self._named_ids.update(row.user_ids, row.doubted_ids)
 
     def replace_all(self, rows: Iterable[HeldRow]) -> None:
@@ -35,6 +37,7 @@ class HeldRowStore:
         self.by_key = {}
         self.by_address = {}
         self.doubted_ids = set()
+        self.meant_ids = set()
         self._named_ids = set()
         for row in rows:
             self.put(row)

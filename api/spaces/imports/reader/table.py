@@ -30,7 +30,7 @@ from deskraft.api.spaces.imports.reader.delimited import Record
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened, size_advice, too_many_rows
 from deskraft.api.spaces.imports.reader.layout import Layout
 from deskraft.api.spaces.imports.reader.omissions import Omissions
-from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS, What, meaning
+from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS, What, is_out, meaning
 from deskraft.api.spaces.imports.reader.workbook import Cell
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.wire.problems import ColumnView, LineView, ReadingView
@@ -268,7 +268,7 @@ class Table:
                 if name in ("floor", "zone"):
                     sections = {"floor": sections["floor"], name: text}
                 elif self.what == "people":
-                    is_of_leavers = meaning("employment", status := text.rpartition(":")[2]) == "left"
+                    is_of_leavers = is_out(status := text.rpartition(":")[2])
                     sections = (
                         {"status": status} if is_of_leavers else {"team": text if name == "team" else ""}
                     )

@@ -250,9 +250,10 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
     },
     "employment": {
         "left": "terminated, left, leaver, resigned, dismissed, former, former employee, ex-employee, offboarded, separated, "
-        "deactivated, deprovisioned, suspended, inactive, уволен, уволена, уволен(а), уволился, уволилась, не работает, "
+        "retired, уволен, уволена, уволен(а), уволился, уволилась, не работает, "
         "бывший сотрудник, увольнение, ув., ausgeschieden, ausgetreten, leavers, former employees, former staff, "
-        "terminated employees, inactive employees, уволенные, уволенные сотрудники, бывшие сотрудники",
+        "terminated employees, уволенные, уволенные сотрудники, бывшие сотрудники",
+        "suspended": "deactivated, deprovisioned, suspended, inactive, inactive employees",
         "stays": "employed, current, hired, onboarding, probation, full-time, part-time, on leave, работает, работа, принят, "
         "принята, в штате, действующий, испытательный срок, отпуск, в отпуске, командировка, болезнь, beschäftigt, "
         "leave, вн. совм., совм., осн., contractor, intern, member, invited member, admin, owner, primary owner, "
@@ -326,6 +327,11 @@ def keys_of(words: str) -> tuple[str, ...]:
             else [word]
         )
     return tuple(dict.fromkeys(key_of(synonym) for synonym in synonyms if synonym))
+
+
+def is_out(text: str) -> bool:
+    """Return whether a text is a status of people who have left or are suspended."""
+    return meaning("employment", text) in ("left", "suspended")
 
 
 def meaning(kind: Kind, text: str) -> str | None:

@@ -18,14 +18,14 @@ const MAX_PAGES = 10; // maximum pages fetched per click
 /** Filter categories of the audit log, each with a pattern that matches its action names. */
 const GROUPS = {
   people:
-    /^(user|service|people|password|factors|account|staff|groups?|limits|deputies|registration|directory|provider|passes|visibility|(all-)?sessions)-|^invit/,
+    /^(user|service|people|password|factors|account|staff|groups?|limits|deputies|registration|directory|provider|passes|visibility|last-day|(all-)?sessions)-|^invit/,
   bookings: /^(booked|bookings?|request|waitlist|desk|assignments)-/,
   spaces: /^(organisation|space|seats?|check-in|picture|kiosk|calendar)-/,
   sinks: /^(sink|mail-text)-/,
   cluster: /member|disk|leadership|snapshot|backup|peer-tls|signing-key|segment|upgrades/,
 };
 /** Matches actions whose `detail` is a readable name or reason. Other details are shown only in the raw record. */
-const READABLE = /^(space-deleted|group-|kiosk-removed|picture-|user-blocked)/;
+const READABLE = /^(space-deleted|group-|kiosk-removed|picture-|user-blocked|last-day-set)/;
 
 /** Format an audit subject ("space" or "space/seat") with names, falling back to IDs for deleted spaces and seats. */
 function placeText(subject) {

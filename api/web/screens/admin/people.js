@@ -11,10 +11,16 @@ import { dataTable, tableRow } from "../../lib/table.js";
 import { button, empty, toast } from "../../lib/ui.js";
 import { check, field, form, frame, href, importLink, t } from "./common.js";
 import { invitations } from "./invitations.js";
+import { holdersCard } from "./leavers.js";
 import { chips, person } from "./person.js";
 import { invitePeople, isAwaited, newcomersCard } from "./personal_invitations.js";
 
 const PAUSE_MS = 250; // debounce delay for the search field
+const FILTERS = {
+  waiting: { joined: "no" },
+  duplicates: { duplicates: "yes" },
+  holding: { holds_desks: "yes" },
+};
 
 async function logEverybodyOut() {
   const tokens = el("input", { type: "checkbox" });
@@ -51,6 +57,7 @@ function list(container) {
   const invited = invitations();
   const body = frame(container, "people", [importLink("people"), invited.button]);
   const newcomers = newcomersCard(() => draw());
+  const holders = holdersCard();
   const [search, role, blocked] = [
     el("input", { type: "search", maxlength: 64, autocomplete: "off" }),
     choice(
@@ -66,6 +73,7 @@ function list(container) {
       [
         ["", t("all")],
         ["yes", t("blocked")],
+        ["holding", t("leaver.holding")],
         ["no", t("notBlocked")],
         ["waiting", t("newcomers.notJoined")],
         ["duplicates", t("transfer.duplicates")],
@@ -92,9 +100,7 @@ function list(container) {
       const given = {
         search: search.value.trim(),
         ...(role.value === "staff" ? { staff: "yes" } : { role: role.value }),
-        ...({ waiting: { joined: "no" }, duplicates: { duplicates: "yes" } }[blocked.value] ?? {
-          blocked: blocked.value,
-        }),
+        ...(FILTERS[blocked.value] ?? { blocked: blocked.value }),
         cursor,
       };
       const [page] = await Promise.all([
@@ -120,6 +126,7 @@ function list(container) {
   for (const each of [role, blocked]) each.addEventListener("change", () => draw());
   body.append(
     newcomers.node,
+    holders.node,
     el(
       "div",
       { class: "row filters" },
@@ -133,7 +140,7 @@ function list(container) {
     el("div", { class: "row" }, button(t("endAll"), logEverybodyOut, "quiet")),
   );
   body.hidden = true; // hide until the card above the table has loaded, to avoid a layout shift
-  Promise.all([draw(), newcomers.ready]).then(() => {
+  Promise.all([draw(), newcomers.ready, holders.ready]).then(() => {
     body.hidden = false;
   });
   return () => {

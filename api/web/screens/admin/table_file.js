@@ -112,6 +112,10 @@ export class TableFile {
       (errors.length < lines.length || (!done && warnings.some(asksUnit))) &&
         el("p", { class: "warn", role: "alert", text: t("file.questions") }),
       lines.every((line) => line.code === "many-leavers") && counts({ ...found, ...found.skipped_by_reason }),
+      found.ending_bookings + found.ending_fixed_desks > 0 &&
+        el("p", {
+          text: t("leaver.ending", { bookings: found.ending_bookings, desks: found.ending_fixed_desks }),
+        }),
       !done && this.questionFields([...lines, ...held, ...warnings]),
       offer,
       waiting.length > 0 && el("p", { class: "warn", text: t("file.held") }),

@@ -24,6 +24,7 @@ const TYPES = [
   "deskraft.user.requests-waiting",
   "deskraft.user.applicants-waiting",
   "deskraft.user.rows-held",
+  "deskraft.user.leavers-blocked",
   "deskraft.user.choices-changed", // Sent when the inbox is marked as read in another browser.
 ];
 const BY_ONESELF = ["waitlist.joined", "waitlist.left"];
@@ -90,6 +91,7 @@ function linkOf({ type, data }) {
   if (type === "user.applicants-waiting") return hash("admin/sso");
   if (type === "user.calendar-closed") return hash("history", { show: "calendar" });
   if (type === "user.rows-held") return hash("admin/import");
+  if (type === "user.leavers-blocked") return hash("admin/people");
   return data.booking_id && type !== "user.colleague-booked"
     ? hash("booking", { id: data.booking_id })
     : null;

@@ -74,8 +74,11 @@ def user() -> None:
 @click.option("--role", type=click.Choice(["user", "admin"]), help="Only users with this role.")
 @click.option("--blocked/--not-blocked", default=None, help="Only blocked users, or only the others.")
 @click.option("--duplicates", is_flag=True, help="Only accounts that share an email address.")
+@click.option("--holds-desks", is_flag=True, help="Only blocked users who still hold desks.")
 @context.everywhere
-def list_users(search: str, role: str | None, blocked: bool | None, duplicates: bool) -> None:
+def list_users(
+    search: str, role: str | None, blocked: bool | None, duplicates: bool, holds_desks: bool
+) -> None:
     """List all users, or those that match SEARCH.
 
     Users are listed in order of registration.
@@ -90,7 +93,11 @@ def list_users(search: str, role: str | None, blocked: bool | None, duplicates: 
     async def work(client: Client) -> tuple[list[Profile], bool]:
         profiles: list[Profile] = []
         async for profile in client.people.users(
-            search=search, role=role or "", blocked=blocked_filter, duplicates="yes" if duplicates else ""
+            search=search,
+            role=role or "",
+            blocked=blocked_filter,
+            duplicates="yes" if duplicates else "",
+            holds_desks=holds_desks,
         ):
             if len(profiles) == MAX_USERS_SHOWN:
                 return profiles, True
@@ -109,6 +116,10 @@ def list_users(search: str, role: str | None, blocked: bool | None, duplicates: 
 
 def _state(profile: Profile) -> str:
     states = ["blocked"] if profile.blocked_at else []
+    states += [f"last day {profile.last_day}"] if profile.last_day else []
+    if profile.holds_desks:
+        until = f" until {render.utc(profile.desks_end_at)} UTC" if profile.desks_end_at else ""
+        states.append(f"holds desks{until}")
     states += [] if profile.joined else ["invited" if profile.invitation else "not invited"]
     states += [f"same address as {', '.join(profile.duplicates)}"] if profile.duplicates else []
     states += ["has to change the password"] if profile.password_change_needed else []
@@ -194,7 +205,9 @@ def _act(name: str, message: str, explanation: str) -> None:
 
 @user.command()
 @click.argument("who", type=completion.USER)
-@click.option("--cancel-bookings", is_flag=True, help="Also cancel their future bookings.")
+@click.option(
+    "--cancel-bookings", is_flag=True, help="Also cancel their future bookings and end their fixed desks."
+)
 @context.writing
 def block(who: str, cancel_bookings: bool) -> None:
     """Block WHO: end their sessions and refuse log-ins.
@@ -205,27 +218,58 @@ def block(who: str, cancel_bookings: bool) -> None:
       deskraft user block annie --cancel-bookings
     """
 
-    async def work(client: Client) -> int:
+    async def work(client: Client) -> tuple[int, int]:
         user_id = await find_user_id(client, who)
         await client.people.block(user_id)
         if not cancel_bookings:
-            return 0
+            return 0, 0
         upcoming = client.people.bookings(user_id, when="upcoming")
         live = [booking.id async for booking in upcoming if booking.status in ("confirmed", "requested")]
         for booking_id in live:
             # Each cancellation needs its own idempotency key, because --key covers only one write.
             await client.cancel(booking_id, key=f"block-{uuid.uuid4()}")
-        return len(live)
+        desks = await client.assignments.mine(user_id=user_id)
+        for desk in desks:
+            await client.assignments.end(desk.space_id, desk.id, key=f"block-{uuid.uuid4()}")
+        return len(live), len(desks)
 
-    count = context.run(work, explain=hints.advise)
+    count, ended = context.run(work, explain=hints.advise)
     result, message = {"user": who, "done": "block"}, f"{who} is blocked; all sessions have ended."
     if cancel_bookings:
-        context.show({**result, "cancelled": count}, message, f"Bookings cancelled: {count}.")
+        counts = f"Bookings cancelled: {count}. Fixed desks ended: {ended}."
+        context.show({**result, "cancelled": count, "fixed_desks_ended": ended}, message, counts)
     else:
         context.show(result, message)
 
 
-_act("unblock", "{} can log in again.", "Unblock WHO.")
+@user.command("last-day")
+@click.argument("who", type=completion.USER)
+@click.argument("day", required=False, metavar="[DATE]", type=completion.DATE)
+@click.option("--clear", is_flag=True, help="Let the membership go on.")
+@context.writing
+def last_day(who: str, day: str | None, clear: bool) -> None:
+    """End the membership of WHO after DATE.
+
+    Nothing later can be booked, and no plan renews. When the day ends, the account is blocked. Seven days
+    later, its later desk bookings are cancelled and refunded, and its fixed desks end. Meetings stay.
+
+    \b
+    Examples:
+      deskraft user last-day annie 2026-12-31
+      deskraft user last-day annie --clear
+    """
+    if bool(day) == clear:
+        raise click.UsageError("give either a DATE or --clear")
+
+    async def work(client: Client) -> None:
+        await client.people.set_last_day(await find_user_id(client, who), day)
+
+    context.run(work, explain=hints.advise)
+    message = f"The last day of {who} is {day}." if day else f"{who} has no last day."
+    context.show({"user": who, "last_day": day}, message)
+
+
+_act("unblock", "{} can log in again.", "Unblock WHO, and clear a last day that has come.")
 _act("end-sessions", "{} is logged out everywhere.", "Log WHO out everywhere; they can log in again.")
 _act("promote", "{} is an administrator.", "Make WHO an administrator.")
 _act(

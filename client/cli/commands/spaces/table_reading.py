@@ -214,6 +214,11 @@ def summary(found: ImportView, *, of_people: bool = False) -> list[str]:
         messages = [
             f"{found.added} new, {found.changed} changed, {left}; {found.unchanged} there already.{ending}"
         ]
+    if found.ending_bookings or found.ending_fixed_desks:
+        messages.append(
+            f"Seven days after the block, leavers lose their later desk bookings ({found.ending_bookings}) "
+            f"and their fixed desks ({found.ending_fixed_desks}). Unblocking before then keeps both."
+        )
     if found.new_groups:
         messages.append(f"New groups: {', '.join(found.new_groups)}.")
     if found.skipped:

@@ -19,6 +19,7 @@ from deskraft.statemachine.accounts.choices.model import (
     ShowTo,
 )
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.departures.model import Leaving, SetLastDay
 from deskraft.statemachine.accounts.display_names.model import SetDisplayName
 from deskraft.statemachine.accounts.factors import model as factors
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
@@ -96,6 +97,7 @@ fixed(EndSessions(""), by=MEMBER)
 fixed(EndSessionsOf(MEMBER))
 fixed(EndAllSessions(tokens=True))
 fixed(SetBlocked(MEMBER, blocked=True))
+fixed(SetLastDay(MEMBER, limits.MAX_LAST_DAY))
 fixed(ResetPassword(MEMBER, "new"))
 fixed(SetRole(MEMBER, "admin"))
 fixed(SetLimits(MEMBER, (OwnPolicy(SPACE, GENEROUS),), (0, 0)))
@@ -202,11 +204,12 @@ def _import_people(office: Office) -> Command:
     ]
     # The first rows rename, regroup and block people who have sessions and wait for seats.
     existing = (REGULAR, MEMBER, *office.people[1:])[: min(limits.MAX_IMPORTED_UPDATES, len(people) // 2)]
+    leaving = Leaving(has_ended=True) if office.state.version >= SINCE["Leaving"] else None
     for at, user_id in enumerate(dict.fromkeys(existing) if listing else ()):
         user = office.state.accounts.users[user_id]
         joined = groups[: limits.MAX_GROUPS_PER_USER - len(office.state.accounts.groups_of(user_id))]
         people[at] = NewPerson(
-            user.id, user.login, user.login_key, joined, True, "Renamed", "", Listing("id")
+            user.id, user.login, user.login_key, joined, True, "Renamed", "", Listing("id"), leaving=leaving
         )
     return ImportPeople(tuple(people), held=_held_rows(office))
 

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.accounts.deletion.model import UnusedAccount
+from deskraft.statemachine.accounts.departures.model import Departure
 from deskraft.statemachine.accounts.registration.model import RegistrationRule, SetRegistration
 from deskraft.statemachine.accounts.sso.model import Applicant
 from deskraft.statemachine.accounts.users.model import GUEST
@@ -20,9 +21,11 @@ from deskraft.statemachine.spaces.spaces.model import PendingChange
 from deskraft.statemachine.store import timers as kinds
 from scripts.tools.benchmarks.worst.account_commands import CLAIMS
 from scripts.tools.benchmarks.worst.accounts import add_expiring_rows, add_requests
-from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER, SPACE, Office, cell
+from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER, REGULAR, SPACE, Office, cell
 from scripts.tools.benchmarks.worst.registry import timer
 from scripts.tools.model.builders import DAY_MS, HOUR_MS
+
+_LONG_AGO = 730_120  # The date ordinal of 2000-01-01.
 
 
 def _count(office: Office) -> int:
@@ -120,6 +123,18 @@ def _unused_accounts(office: Office) -> None:
     accounts = office.state.accounts
     accounts.put_user(replace(accounts.users[MEMBER], id="unused", login="unused", login_key="unused"))
     office.state.registration.unused["unused"] = UnusedAccount("unused", 1, 1)
+
+
+@timer(kinds.DEPARTURE_DUE, "memberships end")
+def _memberships_end(office: Office) -> None:
+    for user_id in dict.fromkeys((MEMBER, *office.people[1 : _count(office)])):
+        office.state.departures.put(Departure(user_id, _LONG_AGO, False, "coming", office.now_ms))
+
+
+@timer(kinds.DEPARTURE_DUE, "leavers' desks are freed")
+def _desks_freed(office: Office) -> None:
+    for user_id in (MEMBER, REGULAR):
+        office.state.departures.put(Departure(user_id, _LONG_AGO, False, "desks-held", office.now_ms))
 
 
 @timer("expiry", "sessions, tokens and invitations expire")

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.audit.model import NoteAct
 from deskraft.statemachine.accounts.choices.model import AddDevice, Device, RemoveDevice, SetFavourites
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.departures.model import SetLastDay
 from deskraft.statemachine.accounts.display_names.model import SetDisplayName
 from deskraft.statemachine.accounts.groups.model import PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
@@ -185,6 +186,7 @@ class Housekeeping:
         yield RemoveDevice(name), member
         yield CloseCalendar(name), member
         yield CloseSession(), member
+        yield SetLastDay(name, FIRST), ADMINISTRATOR
         heir, new_ids = f"heir-{name}", tuple(f"heir-{name}-{number}" for number in range(6))
         yield registration.RegisterUser(heir, heir, heir, "hash"), NODE
         yield TransferHoldings(name, heir, False, new_ids), ADMINISTRATOR

@@ -1,0 +1,65 @@
+"""The endpoint that sets the last day of a membership."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.handlers import error_of, path_id, submit
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response
+from deskraft.statemachine.accounts.departures.model import SetLastDay
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.wire.spaces import Date
+
+
+class LastDayBody(Body, frozen=True):
+    """The last day of a membership."""
+
+    last_day: Annotated[Date | None, Meta(description="Today or a later date; null clears it.")]
+
+
+ROUTES = Routes()
+
+
+@ROUTES.post(
+    "/api/v1/admin/users/{user_id}/last-day",
+    "Set or clear the last day of a user's membership",
+    {204: None},
+    body=LastDayBody,
+    problems=("forbidden", "user-not-found", "past", "person-blocked"),
+    example={"last_day": "2026-12-31"},
+)
+async def set_last_day(context: RequestContext, body: LastDayBody) -> web.Response:
+    """Nothing can be booked after that day, no plan renews, and no later fixed desk or flat rate is invoiced.
+
+    When the day ends, the account is blocked, unless it is the last administrator's. Seven days later, its
+    desk bookings after the last day are cancelled and refunded, and its fixed desks end. Once the account is
+    blocked for that reason, only unblocking clears the date.
+    """
+    user_id = path_id(context, "user_id", "user-not-found")
+    command = SetLastDay(user_id, _ordinal(body.last_day))
+    outcome = await submit(context, command, body, translate=_api_error)
+    return empty_response(outcome.index)
+
+
+def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:
+    if outcome.code == "past":
+        return ApiError("past", "The last day cannot be in the past. Choose today or a later date.")
+    return error_of(context, outcome)
+
+
+def _ordinal(text: str | None) -> int:
+    if text is None:
+        return 0
+    day = parse_date(text)
+    if day is None:
+        reason = f"must be a date such as 2026-12-31, from {FIRST_YEAR} to {LAST_YEAR}"
+        raise ApiError("invalid-body", errors=[("/last_day", reason)])
+    return day.toordinal()

@@ -1,0 +1,88 @@
+// The end of a membership: the card on a user's admin page, and the list of blocked accounts that still hold desks.
+
+import { card } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
+import { allPages } from "../../lib/pages.js";
+import { dateInput } from "../../lib/pickers.js";
+import { adminPath, api, bookingPath } from "../../lib/requests.js";
+import { nameOf } from "../../lib/session.js";
+import { isLive } from "../../lib/spaces.js";
+import { dayName, earliestToday, nearMoment } from "../../lib/time.js";
+import { button } from "../../lib/ui.js";
+import { adminList, adminRow, confirmForm, field, form, href, t } from "./common.js";
+
+const HOLDERS_SHOWN = 20;
+
+export const lastDayText = (who) => t("leaver.lastDayIs", { date: dayName(who.last_day) });
+
+const desksText = (who) =>
+  who.desks_end_at
+    ? t("leaver.desksEnd", { when: nearMoment(who.desks_end_at) })
+    : t(who.last_day ? "leaver.desksWait" : "leaver.desksStay");
+
+/** Cancel all of a user's upcoming bookings, including those that await approval, and end the user's fixed desks. */
+export async function cancelEverything(id) {
+  const { items } = await allPages(adminPath("users", id, "bookings"), { when: "upcoming" });
+  for (const each of items.filter(isLive)) await api.post(bookingPath(each.id, "cancel"));
+  const { items: desks } = await api.get("/api/v1/assignments", { user_id: id });
+  for (const desk of desks)
+    await api.delete(`/api/v1/spaces/${encodeURIComponent(desk.space_id)}/assignments/${desk.id}`);
+}
+
+/** Build the card that shows and sets a user's last day. */
+export function membershipCard(who, redraw) {
+  const save = (day) => api.post(adminPath("users", who.id, "last-day"), { last_day: day });
+  const edit = async () => {
+    const day = dateInput({
+      name: "last_day",
+      required: true,
+      min: earliestToday(),
+      value: who.last_day ?? "",
+    });
+    await form({
+      title: `${nameOf(who)} · ${t("column.last_day")}`,
+      content: [field(t("column.last_day"), day), el("p", { text: t("leaver.hint") })],
+      send: t("save"),
+      work: () => save(day.value).then(() => true),
+    });
+    await redraw();
+  };
+  const cancel = async () => {
+    const work = () => cancelEverything(who.id);
+    await confirmForm(t("leaver.cancelNow"), t("leaver.cancelHint"), work, t("leaver.cancelNow"));
+    await redraw();
+  };
+  const isOver = who.blocked_at && who.last_day && (who.desks_end_at || who.last_day < earliestToday());
+  return card(
+    "person-membership",
+    t("leaver.title"),
+    el("p", { text: who.last_day ? lastDayText(who) : t("leaver.noLastDay") }),
+    who.holds_desks && el("p", { class: "warn", text: desksText(who) }),
+    el(
+      "div",
+      { class: "row" },
+      !isOver &&
+        button(t(who.last_day ? "leaver.move" : "leaver.set"), edit, "", { data: { act: "last-day" } }),
+      !isOver &&
+        who.last_day &&
+        button(t("leaver.clear"), () => save(null).then(redraw), "quiet", { "data-writes": true }),
+      who.holds_desks && button(t("leaver.cancelNow"), cancel, "danger"),
+    ),
+  );
+}
+
+/** Build the list of blocked accounts that still hold desks. It is empty if there are none. */
+export function holdersCard() {
+  const node = el("div");
+  const draw = async () => {
+    const query = { holds_desks: "yes", order: "name", limit: HOLDERS_SHOWN };
+    const { items, next } = await api.get("/api/v1/admin/users", query);
+    const rows = items.map((who) =>
+      adminRow({}, el("a", { href: href("people", { id: who.id }), text: nameOf(who) }), desksText(who)),
+    );
+    const more = next && el("p", { class: "note", text: t("leaver.more") });
+    fill(node, rows.length > 0 && card("desk-holders", t("leaver.holders"), adminList(rows), more));
+  };
+  // The table below reports a failed read.
+  return { node, ready: draw().catch(() => {}) };
+}

@@ -1,0 +1,65 @@
+"""Relates last days to instants, for the rules of other features and for the API.
+
+A booking is after the last day by the date in its own space. The account is valid in every space, so the
+membership as a whole ends when its last day has ended in all of them.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.departures.model import LastDaySet
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.passes.plans import date_at, westernmost_zone
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.closing import day_start
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+_UTC = ((0, 0),)
+
+
+def today(tables: Tables, context: ApplyContext) -> int:
+    """Return the earliest date that has not ended in every space."""
+    return date_at(westernmost_zone(tables, context) or _UTC, context.now_ms)
+
+
+def end_ms(tables: Tables, context: ApplyContext, day: int) -> int:
+    """Return the time at which a date has ended in every space."""
+    return day_start(westernmost_zone(tables, context) or _UTC, day + 1) * CELL_MS
+
+
+def end_cell(tables: Tables, space_id: str, day: int) -> int:
+    """Return the first cell after a date in a space."""
+    history = tables.zone_data.get(tables.spaces.by_id[space_id].timezone)
+    return day_start(history[-1].offsets if history else _UTC, day + 1)
+
+
+def outlasts_membership(tables: Tables, user_id: str, space_id: str, until_cell: int) -> bool:
+    """Return whether a time that ends at `until_cell` reaches beyond the user's last day."""
+    last_day = tables.departures.last_day_of(user_id)
+    return bool(last_day) and until_cell > end_cell(tables, space_id, last_day)
+
+
+def is_desk_after(tables: Tables, booking: Booking, last_day: int) -> bool:
+    """Return whether a booking is for a desk, and begins after a date."""
+    is_later = booking.start_cell >= end_cell(tables, booking.space_id, last_day)
+    return is_later and not tables.spaces.is_room(booking.space_id, booking.seat_id)
+
+
+def is_held(tables: Tables, booking: Booking) -> bool:
+    """Return whether a booking is a blocked leaver's, and is cancelled unless the account is unblocked in time."""
+    departures = tables.departures
+    if booking.user_id not in departures.holding:
+        return False
+    return is_desk_after(tables, booking, departures.last_day_of(booking.user_id))
+
+
+def clear(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
+    """Delete a user's last day, which stops its timer."""
+    tables.departures.drop(user_id)
+    context.record(LastDaySet(user_id, 0, actor_id, context.now_ms))
+
+
+def clear_if_reached(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
+    """Delete the last day of a user who is being unblocked, if that day is today or past."""
+    departure = tables.departures.by_user.get(user_id)
+    if departure is not None and (departure.has_ended or departure.last_day <= today(tables, context)):
+        clear(tables, context, actor_id, user_id)

@@ -1,0 +1,171 @@
+"""The rules for the end of a membership.
+
+An administrator or a staff list sets a *last day*. Nothing can be booked after it, and no plan renews after
+it. When the day ends, the account is blocked. A list that says that somebody has left blocks at once, and
+makes today the last day.
+
+The leaver's desks are held for DESKS_HELD_MS after either block, because an outdated list can name the wrong
+people, and are then freed (`desks.py`). Unblocking clears the last day, and so stops the timer. The timer
+pauses while a row of a staff list about the leaver waits for an answer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import date
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.departures import dates, desks
+from deskraft.statemachine.accounts.departures.model import Departure, LastDaySet, Leaving, SetLastDay
+from deskraft.statemachine.accounts.revocation.model import Cause
+from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.accounts.users.model import AccountStatus, Listing
+from deskraft.statemachine.booking.passes.plans import resume_plans
+from deskraft.statemachine.booking.waitlist.rules import serve_again
+from deskraft.statemachine.limits import DESKS_HELD_MS, LEAVERS_BURST_MS, MAX_LAST_DAY
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule, timer_handler
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import DEPARTURE_DUE
+
+DEPARTURE_WORK = 6  # Work units for rewriting one departure.
+
+
+@rule(SetLastDay, admin=True, by_token=True, step_up=False, grows=False)
+def set_last_day(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLastDay) -> Outcome:
+    """Set, move or clear a user's last day. A past date is refused, because it would change finished periods."""
+    actor_id = tables.accounts.sessions[envelope.session_id].user_id
+    if not is_last_day_valid(command.last_day):
+        return context.refuse("malformed")
+    user = tables.accounts.users.get(command.user_id)
+    if user is None or users.is_erased(user):
+        return context.refuse("user-not-found")
+    position = len(context.events)
+    if command.last_day == tables.departures.last_day_of(user.id):
+        return Outcome("ok", context.index, position)
+    before = tables.departures.by_user.get(user.id)
+    if before is not None and before.has_ended:
+        return context.refuse("person-blocked")
+    if 0 < command.last_day < dates.today(tables, context):
+        return context.refuse("past")
+    _move(tables, context, actor_id, user.id, command.last_day, by_list=False)
+    return Outcome("ok", context.index, position)
+
+
+def is_last_day_valid(last_day: int) -> bool:
+    """Return whether a value is 0 or a date that can be stored."""
+    return 0 <= last_day <= MAX_LAST_DAY
+
+
+def _move(
+    tables: Tables, context: ApplyContext, actor_id: str, user_id: str, last_day: int, *, by_list: bool
+) -> None:
+    """Store or clear a last day that has not ended, and retry what the earlier one prevented."""
+    if last_day:
+        due_ms = max(dates.end_ms(tables, context, last_day), context.now_ms)
+        _announce(tables, context, actor_id, user_id, last_day)
+        tables.departures.put(Departure(user_id, last_day, by_list, "coming", due_ms))
+    else:
+        audit.record(tables, context.index, len(context.events), actor_id, "last-day-cleared", user_id)
+        dates.clear(tables, context, actor_id, user_id)
+    if not users.is_blocked(tables, user_id):
+        resume_plans(tables, user_id)
+        serve_again(tables, context, user_id)
+
+
+def _announce(tables: Tables, context: ApplyContext, actor_id: str, user_id: str, last_day: int) -> None:
+    position = context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms))
+    detail = date.fromordinal(last_day).isoformat()
+    audit.record(tables, context.index, position, actor_id, "last-day-set", user_id, detail)
+
+
+# --- Staff lists ------------------------------------------------------------------------------------------------
+
+
+def is_changed_by(tables: Tables, user_id: str, leaving: Leaving) -> bool:
+    """Return whether a list's word changes the user's departure. A list cannot move an administrator's date."""
+    before = tables.departures.by_user.get(user_id)
+    if leaving.has_ended:
+        return before is None or not before.has_ended
+    if before is None:
+        return bool(leaving.last_day)
+    return before.by_list and before.last_day != leaving.last_day
+
+
+def follow_list(tables: Tables, context: ApplyContext, actor_id: str, user_id: str, leaving: Leaving) -> None:
+    """Apply a list's word to a user whom the same row has already blocked or unblocked."""
+    if not is_changed_by(tables, user_id, leaving):
+        return
+    if not leaving.has_ended:
+        _move(tables, context, actor_id, user_id, leaving.last_day, by_list=True)
+        return
+    today = dates.today(tables, context)
+    departure = tables.departures.by_user.get(user_id)
+    if departure is None or departure.last_day > today:
+        _announce(tables, context, actor_id, user_id, today)
+        departure = Departure(user_id, today, by_list=True, stage="coming", due_ms=0)
+    _hold_desks(tables, context, departure)
+
+
+def follow_held_rows(tables: Tables, context: ApplyContext, user_ids: Iterable[str]) -> None:
+    """Pause or resume the timers of these users, after rows about them began or ceased to wait."""
+    for user_id in user_ids:
+        departure = tables.departures.by_user.get(user_id)
+        if departure is not None and departure.stage == "desks-held":
+            left_ms = departure.paused_ms or max(1, departure.due_ms - context.now_ms)
+            _count_down(tables, context, departure, left_ms)
+
+
+# --- The timer --------------------------------------------------------------------------------------------------
+
+
+@timer_handler(DEPARTURE_DUE)
+def advance(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Block a user whose last day has ended, or free the desks that have been held since the block."""
+    departure = tables.departures.by_user[user_id]
+    if departure.has_ended:
+        desks.free(tables, context, departure)
+        return
+    end_ms = dates.end_ms(tables, context, departure.last_day)
+    context.work += DEPARTURE_WORK + len(tables.accounts.administrators) // 4
+    if end_ms > context.now_ms:  # A space farther west was added, or a time zone changed.
+        tables.departures.put(replace(departure, due_ms=end_ms))
+    elif users.is_last_administrator(tables, tables.accounts.users[user_id]):
+        tables.departures.put(replace(departure, due_ms=0))
+    else:
+        _block(tables, context, departure)
+        _hold_desks(tables, context, departure)
+
+
+def _block(tables: Tables, context: ApplyContext, departure: Departure) -> None:
+    """Block a leaver in the name of whoever set the date. A list can lift only a list's block."""
+    user_id = departure.user_id
+    status = tables.accounts.statuses.get(user_id) or AccountStatus(user_id)
+    listing = status.listing
+    if departure.by_list:
+        listing = replace(listing or Listing(), has_left=True, is_unblocked=False, last_day=0)
+        if not status.blocked_at_ms:
+            listing = replace(listing, blocked_at_ms=context.now_ms, staff_of=status.staff_of)
+    elif listing is not None:
+        listing = replace(listing, blocked_at_ms=0)
+    if not status.blocked_at_ms:
+        cause = Cause.LIST_BLOCK if departure.by_list else Cause.BLOCK
+        users.change_block(tables, context, "", user_id, blocked=True, cause=cause)
+    if listing is not None:
+        users.put_listing(tables, context, user_id, listing)
+
+
+def _hold_desks(tables: Tables, context: ApplyContext, departure: Departure) -> None:
+    _count_down(tables, context, replace(departure, stage="desks-held"), DESKS_HELD_MS)
+    tables.notifications.gather("leavers", "", context.index, context.now_ms, LEAVERS_BURST_MS)
+
+
+def _count_down(tables: Tables, context: ApplyContext, departure: Departure, left_ms: int) -> None:
+    context.work += DEPARTURE_WORK
+    if departure.user_id in tables.held_rows.meant_ids:
+        tables.departures.put(replace(departure, due_ms=0, paused_ms=left_ms))
+    else:
+        tables.departures.put(replace(departure, due_ms=context.now_ms + left_ms, paused_ms=0))

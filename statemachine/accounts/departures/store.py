@@ -1,0 +1,48 @@
+"""Storage for the last days of memberships. Contains no business rules."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.accounts.departures.model import Departure
+from deskraft.statemachine.store.last_changes import LastChanges
+from deskraft.statemachine.store.timers import DEPARTURE_DUE, Timers
+
+
+class DepartureStore:
+    """At most one departure for each account."""
+
+    def __init__(self, timers: Timers, changes: LastChanges) -> None:
+        self._timers = timers
+        self._changes = changes
+        self.by_user: dict[str, Departure] = {}
+        # Derived: the ids of the blocked leavers whose desks are not freed yet.
+        self.holding: set[str] = set()
+
+    def put(self, departure: Departure) -> None:
+        """Add or replace a user's departure, and set its timer."""
+        user_id = departure.user_id
+        self.by_user[user_id] = departure
+        self._changes.note(user_id)
+        if departure.stage in ("desks-held", "freeing-desks"):
+            self.holding.add(user_id)
+        else:
+            self.holding.discard(user_id)
+        if departure.due_ms:
+            self._timers.set(DEPARTURE_DUE + user_id, departure.due_ms)
+        else:
+            self._timers.cancel(DEPARTURE_DUE + user_id)
+
+    def drop(self, user_id: str) -> None:
+        """Delete a user's departure, if there is one."""
+        if self.by_user.pop(user_id, None) is not None:
+            self._changes.note(user_id)
+            self.holding.discard(user_id)
+            self._timers.cancel(DEPARTURE_DUE + user_id)
+
+    def last_day_of(self, user_id: str) -> int:
+        """Return the user's last day, or 0 if none is set."""
+        departure = self.by_user.get(user_id)
+        return 0 if departure is None else departure.last_day
+
+    def is_gone_on(self, user_id: str, day: int) -> bool:
+        """Return whether a date is after the user's last day."""
+        return 0 < self.last_day_of(user_id) < day
