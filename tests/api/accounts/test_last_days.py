@@ -253,3 +253,11 @@ async def test_seven_days_do_not_run_while_a_row_about_the_leaver_waits(office):
     await office.go_to(29, 7, 1)
     assert (await office.status_of(booking), balance(office)) == ("cancelled", 10)
     assert_valid_state(office.state)
+
+
+async def test_future_date_with_an_unclear_order_of_day_and_month_is_asked_about(office):
+    table = "login,leaving date\nalice,01/02/2098\n"
+    view = await import_table(office.node, "people", table)
+    assert [line["code"] for line in view["lines"]] == ["ambiguous-date"]
+    await import_table(office.node, "people", table, date_order="dmy")
+    assert await standing(office) == (False, "2098-02-01")

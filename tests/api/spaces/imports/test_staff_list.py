@@ -35,7 +35,7 @@ from tests.api.support.staff_lists import (
         f"Ida,Falk,{IDA},Active,False\nMax,Horn,{MAX},Suspended,True",
         f"Block credential,Display name,User principal name\nFalse,Ida Falk,{IDA}\nTrue,Max Horn,{MAX}",
         f"userPrincipalName,displayName,mail,id,accountEnabled\n{IDA},Ida Falk,,1,True\nm@example.net,Max Horn,{MAX},2,False",
-        f"Employee,Contact,Manager,Termination Date\nIda Falk,{IDA},{MAX},01/02/2098\nMax Horn,{MAX},{IDA},01/02/2020",
+        f"Employee,Contact,Manager,Termination Date\nIda Falk,{IDA},{MAX},25/02/2098\nMax Horn,{MAX},{IDA},01/02/2020",
         f"Name,Email,Status,Employment Status,Marital Status\nIda Falk,{IDA},Active,Full-Time,x\nMax Horn,{MAX},Active,Resigned,y",
         f"Таб. №;ФИО;Связь;Дата увольнения\n007;Ida Falk;{IDA};01.01.0001\n008;Max Horn;{MAX};15.03.2021",
         f"Name,Home email,Office,Remark\nIda Falk,i@example.net,{IDA},\nMax Horn,m@example.net,{MAX},уволен",
