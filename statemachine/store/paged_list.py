@@ -63,9 +63,15 @@ class Pages(Generic[T]):
         if len(self._tail) + len(items) < PAGE_ITEMS:
             self._tail += items
             self._length += len(items)
-        else:
-            for item in items:
-                self.append(item)
+            return
+        at = 0
+        while at < len(items):
+            # The last item of each run goes through `append`, which closes a full page.
+            end = min(len(items), at + PAGE_ITEMS - len(self._tail)) - 1
+            self._tail += items[at:end]
+            self._length += end - at
+            self.append(items[end])
+            at = end + 1
 
     def first(self) -> T | None:
         """Return the oldest item, or None if the sequence is empty."""

@@ -214,8 +214,9 @@ def _chain_of(tables: Tables, fact: Fact) -> Chain:
 
 def _hash(*fields: str | int) -> bytes:
     """Return the SHA-256 of the fields, each encoded as a netstring."""
-    texts = map(str.encode, map(str, fields))
-    return sha256(b"".join([b"%d:%s," % (len(text), text) for text in texts])).digest()
+    texts = list(map(str.encode, map(str, fields)))
+    netstrings = map(b"%d:%s,".__mod__, zip(map(len, texts), texts, strict=True))
+    return sha256(b"".join(netstrings)).digest()
 
 
 @rule(NoteFailures, session=False, grows=False)

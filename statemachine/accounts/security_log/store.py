@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, deque
+from operator import attrgetter
 from typing import get_args
 
 from msgspec.structs import replace
@@ -33,7 +34,7 @@ class SecurityLog:
     @property
     def count(self) -> int:
         """Return the total number of records ever added."""
-        return max((head.number for head in self.heads.values()), default=0)
+        return max(map(attrgetter("number"), self.heads.values()), default=0)
 
     def add(self, record: SecurityRecord) -> None:
         """Add the newest record."""

@@ -66,6 +66,9 @@ def counter_key(*parts: str) -> str:
     return blake2b("\n".join(parts).encode(), digest_size=_HASH_BYTES, person=b"deskraft.counter").hexdigest()
 
 
+_NOT_IN_ADDRESS = frozenset(' <>,;"\\')
+
+
 def is_address(text: str) -> bool:
     """Return whether the text passes a basic syntax check for an email address. Nodes do the full validation."""
     name, at, domain = text.rpartition("@")
@@ -73,7 +76,7 @@ def is_address(text: str) -> bool:
         bool(name and at and domain)
         and len(text) <= MAX_ADDRESS_CHARS
         and text.isprintable()
-        and not any(character in ' <>,;"\\' for character in text)
+        and _NOT_IN_ADDRESS.isdisjoint(text)
     )
 
 
