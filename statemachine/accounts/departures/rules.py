@@ -66,7 +66,9 @@ def _move(
     """Store or clear a last day that has not ended, and retry what the earlier one prevented."""
     if last_day:
         due_ms = max(dates.end_ms(tables, context, last_day), context.now_ms)
-        _announce(tables, context, actor_id, user_id, last_day)
+        position = context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms))
+        detail = date.fromordinal(last_day).isoformat()
+        audit.record(tables, context.index, position, actor_id, "last-day-set", user_id, detail)
         tables.departures.put(Departure(user_id, last_day, by_list, "coming", due_ms))
     else:
         audit.record(tables, context.index, len(context.events), actor_id, "last-day-cleared", user_id)
@@ -74,12 +76,6 @@ def _move(
     if not users.is_blocked(tables, user_id):
         resume_plans(tables, user_id)
         serve_again(tables, context, user_id)
-
-
-def _announce(tables: Tables, context: ApplyContext, actor_id: str, user_id: str, last_day: int) -> None:
-    position = context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms))
-    detail = date.fromordinal(last_day).isoformat()
-    audit.record(tables, context.index, position, actor_id, "last-day-set", user_id, detail)
 
 
 # --- Staff lists ------------------------------------------------------------------------------------------------
@@ -105,7 +101,7 @@ def follow_list(tables: Tables, context: ApplyContext, actor_id: str, user_id: s
     today = dates.today(tables, context)
     departure = tables.departures.by_user.get(user_id)
     if departure is None or departure.last_day > today:
-        _announce(tables, context, actor_id, user_id, today)
+        context.record(LastDaySet(user_id, today, actor_id, context.now_ms))
         departure = Departure(user_id, today, by_list=True, stage="coming", due_ms=0)
     _hold_desks(tables, context, departure)
 
