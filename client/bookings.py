@@ -199,7 +199,7 @@ class Bookings(BaseClient):
     async def preview_series(self, wish: Wish, rrule: str, *, user_id: str | None = None) -> SeriesPreview:
         """Return the dates that `plan` would book, with alternatives to those that are taken."""
         body = _given(**msgspec.to_builtins(wish), rrule=rrule, user_id=user_id)
-        return await self._write("/api/v1/series/preview", body, SeriesPreview, signed=True)
+        return await self._read_by_post("/api/v1/series/preview", body, SeriesPreview)
 
     async def extend_series(
         self,
@@ -216,8 +216,8 @@ class Bookings(BaseClient):
 
     async def preview_series_extension(self, series_id: str, until: str) -> SeriesPreview:
         """Return the dates that `extend_series` would add, with alternatives to those that are taken."""
-        return await self._write(
-            _series_path(series_id, "extend/preview"), {"until": until}, SeriesPreview, signed=True
+        return await self._read_by_post(
+            _series_path(series_id, "extend/preview"), {"until": until}, SeriesPreview
         )
 
     async def restore_series_date(
@@ -294,7 +294,7 @@ class Bookings(BaseClient):
     ) -> SeriesPreview:
         """Return where `move_series` would put each date, with alternatives to those that are taken."""
         body = _given(from_booking_id=from_booking_id, seat_id=seat_id, time=clock, slots=slots, date=date)
-        return await self._write(_series_path(series_id, "move/preview"), body, SeriesPreview, signed=True)
+        return await self._read_by_post(_series_path(series_id, "move/preview"), body, SeriesPreview)
 
     async def cancel_days(
         self, first: str, last: str | None = None, *, reason: str = "", key: str | None = None
@@ -442,15 +442,15 @@ class Bookings(BaseClient):
         """Return the caller's calendar feeds."""
         return (await self._read(_CALENDARS, Calendars, signed=True)).items
 
-    async def close_calendar(self, calendar_id: str | None = None) -> None:
+    async def close_calendar(self, calendar_id: str | None = None, *, key: str | None = None) -> None:
         """Revoke a calendar feed's URL, if the feed exists. Without an id, revoke the feed of the caller's own bookings."""
         if calendar_id is None:
             for feed in await self.calendars():
                 if feed.space_id is None:
-                    await self.close_calendar(feed.id)
+                    await self.close_calendar(feed.id, key=key)
             return
         path = f"{_CALENDARS}/{quote(calendar_id, safe='')}"
-        await self._decided(Call("DELETE", path, key=self.make_key()), signed=True)
+        await self._decided(Call("DELETE", path, key=key or self.make_key()), signed=True)
 
     async def booking_calendar(self, booking_id: str) -> bytes:
         """Return a booking as an iCalendar file (RFC 5545). Raises Refused with status 404 if the booking is not found."""

@@ -43,10 +43,10 @@ class Door(BaseClient):
         body = {"name": name, "seat_id": seat_id, "initials": initials}
         return await self._write(f"{_path(space_id)}/kiosks", body, Kiosk, key=key, signed=True)
 
-    async def remove_kiosk(self, space_id: str, kiosk_id: str) -> None:
+    async def remove_kiosk(self, space_id: str, kiosk_id: str, *, key: str | None = None) -> None:
         """Remove a kiosk, if it exists."""
         path = f"{_path(space_id)}/kiosks/{quote(kiosk_id, safe='')}"
-        await self._decided(Call("DELETE", path, key=self.make_key()), signed=True)
+        await self._decided(Call("DELETE", path, key=key or self.make_key()), signed=True)
 
     async def kiosk(self, key: str) -> KioskNow:
         """Return the content that a kiosk displays, authorised by the kiosk's secret `key`. Raises Refused with status 404 for

@@ -73,40 +73,50 @@ class SingleSignOn(BaseClient):
             raise _refused(code, 403, f"Single sign-on failed ({code}). Try again, or ask an administrator")
         return await self.finish_sso(result["code"], verifier)
 
-    async def finish_sso(self, code: str, verifier: str) -> Session:
+    async def finish_sso(self, code: str, verifier: str, *, key: str | None = None) -> Session:
         """Exchange the browser's code and the PKCE verifier for a session; this is the last step of `login_sso`. Raises
         Refused: "sso-failed", "sso-approval-needed", "sso-not-allowed", "user-blocked".
         """
         return await self._keep_unnamed(
-            await self._log_in(f"{_OIDC}/token", {"code": code, "verifier": verifier})
+            await self._log_in(f"{_OIDC}/token", {"code": code, "verifier": verifier}, key)
         )
 
     async def identities(self) -> IdentitiesView:
         """Return the caller's links to identity providers. Links are created in the web app."""
         return await self._read(_MINE, IdentitiesView, signed=True)
 
-    async def unlink(self, provider: str, user_id: str = "") -> None:
+    async def unlink(self, provider: str, user_id: str = "", *, key: str | None = None) -> None:
         """Unlink the caller's identity or, as an administrator, another user's. Raises Refused: "last-way-in", "forbidden"."""
         path = (
             f"{_ADMIN}/providers/{_part(provider)}/users/{_part(user_id)}"
             if user_id
             else f"{_MINE}/{_part(provider)}"
         )
-        await self.send_no_content("DELETE", path, None)
+        await self.send_no_content("DELETE", path, None, key=key)
 
     async def sso_settings(self) -> SsoView:
         """Return the identity providers, the break-glass administrators, and the applicants who await approval."""
         return await self._read(_ADMIN, SsoView, signed=True)
 
     async def put_provider(
-        self, /, provider: str, name: str, issuer: str, client_id: str, **settings: Any
+        self,
+        /,
+        provider: str,
+        name: str,
+        issuer: str,
+        client_id: str,
+        *,
+        key: str | None = None,
+        **settings: Any,
     ) -> SavedProviderView:
         """Add a provider, or replace all its settings, which have the same names as in the API. Only `client_secret`,
         `verified_claim` and `trusted_domains` are kept if omitted. `sso_preset` returns the usual settings. Raises Refused:
         "issuer-changed", or "invalid-body" for an invalid issuer.
         """
         body = {"name": name, "issuer": issuer, "client_id": client_id, **settings}
-        return await self.send("PUT", f"{_ADMIN}/providers/{_part(provider)}", body, SavedProviderView)
+        return await self.send(
+            "PUT", f"{_ADMIN}/providers/{_part(provider)}", body, SavedProviderView, key=key
+        )
 
     async def sso_preset(self, preset: str) -> dict[str, Any]:
         """Return the scopes and claims to pass to `put_provider` for "entra", "google", "okta", "keycloak" or "authentik".
@@ -140,20 +150,20 @@ class SingleSignOn(BaseClient):
         call = Call("POST", f"{_ADMIN}/test-result", body=body, outside_seconds=PROVIDER_SECONDS)
         return decoded(await self._decided(call, signed=True), SsoTestView)
 
-    async def remove_provider(self, provider: str) -> None:
+    async def remove_provider(self, provider: str, *, key: str | None = None) -> None:
         """Remove an identity provider, its account links and the sessions started through it. Raises Refused:
         "provider-not-found", "last-way-in".
         """
-        await self.send_no_content("DELETE", f"{_ADMIN}/providers/{_part(provider)}", None)
+        await self.send_no_content("DELETE", f"{_ADMIN}/providers/{_part(provider)}", None, key=key)
 
-    async def set_break_glass(self, logins: Sequence[str]) -> None:
+    async def set_break_glass(self, logins: Sequence[str], *, key: str | None = None) -> None:
         """Allow password log-in only for these administrators. An empty list allows it for all users again. Raises Refused:
         "last-way-in".
         """
-        await self.send_no_content("PUT", f"{_ADMIN}/break-glass", {"logins": list(logins)})
+        await self.send_no_content("PUT", f"{_ADMIN}/break-glass", {"logins": list(logins)}, key=key)
 
     async def approve_applicant(
-        self, applicant_id: str, login: str | None = None, *, existing: bool = False
+        self, applicant_id: str, login: str | None = None, *, existing: bool = False, key: str | None = None
     ) -> None:
         """Approve a single sign-on applicant: create an account with `login`, or link the `existing` account.
 
@@ -163,11 +173,13 @@ class SingleSignOn(BaseClient):
         body: dict[str, object] = {"existing": existing}
         if login is not None:
             body["login"] = login
-        await self.send_no_content("POST", f"{_ADMIN}/applicants/{_part(applicant_id)}/approve", body)
+        await self.send_no_content(
+            "POST", f"{_ADMIN}/applicants/{_part(applicant_id)}/approve", body, key=key
+        )
 
-    async def decline_applicant(self, applicant_id: str) -> None:
+    async def decline_applicant(self, applicant_id: str, *, key: str | None = None) -> None:
         """Delete a pending applicant."""
-        await self.send_no_content("DELETE", f"{_ADMIN}/applicants/{_part(applicant_id)}", None)
+        await self.send_no_content("DELETE", f"{_ADMIN}/applicants/{_part(applicant_id)}", None, key=key)
 
 
 async def _from_browser(brought: asyncio.Future[dict[str, str]], wait_seconds: float) -> dict[str, str]:

@@ -42,7 +42,7 @@ class MailTexts(BaseClient):
     ) -> MailPreview:
         """Preview an email with this subject and opening, without saving them."""
         body = _body(language, kind, subject, opening, space_id)
-        return await self.send("POST", f"{_PATH}/preview", body, MailPreview)
+        return await self._read_by_post(f"{_PATH}/preview", body, MailPreview)
 
     async def send_test_mail(self, address: str, language: str = "en") -> MailTestView:
         """Send a test mail now, and return the mail server's response. Raises Refused: "no-mail"."""

@@ -53,9 +53,9 @@ class Sinks:
         """Resume delivery from where it stopped. This also re-enables a sink that was disabled by a 410 response."""
         return await self._client.send("POST", f"{_path(sink_id)}/resume", None, Sink, key=key)
 
-    async def remove(self, sink_id: str) -> None:
+    async def remove(self, sink_id: str, *, key: str | None = None) -> None:
         """Delete the sink and its backlog. The leader recreates "mail", "broker" and "push" while its cluster.yml configures them."""
-        await self._client.send_no_content("DELETE", _path(sink_id), None)
+        await self._client.send_no_content("DELETE", _path(sink_id), None, key=key)
 
     async def letters(self, sink_id: str) -> AsyncIterator[DeadLetter]:
         """Iterate over the sink's dead letters, oldest first."""

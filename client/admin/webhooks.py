@@ -77,13 +77,13 @@ class Webhooks:
         body = {name: value for name, value in changes.items() if value is not None}
         return await self._client.send("PATCH", _path(webhook_id), body, Webhook, key=key)
 
-    async def pause(self, webhook_id: str) -> Webhook:
+    async def pause(self, webhook_id: str, *, key: str | None = None) -> Webhook:
         """Pause delivery to a webhook. Undelivered events are kept until they expire from the event feed."""
-        return await self._client.send("PATCH", _path(webhook_id), {"state": "paused"}, Webhook)
+        return await self._client.send("PATCH", _path(webhook_id), {"state": "paused"}, Webhook, key=key)
 
-    async def resume(self, webhook_id: str) -> Webhook:
+    async def resume(self, webhook_id: str, *, key: str | None = None) -> Webhook:
         """Resume delivery from where it stopped. This also re-enables a webhook that was disabled by a 410 response."""
-        return await self._client.send("PATCH", _path(webhook_id), {"state": "active"}, Webhook)
+        return await self._client.send("PATCH", _path(webhook_id), {"state": "active"}, Webhook, key=key)
 
     async def rotate(
         self, webhook_id: str, *, overlap_hours: int = 24, key: str | None = None
@@ -94,13 +94,13 @@ class Webhooks:
             "POST", f"{_path(webhook_id)}/rotate", body, WebhookWithSecret, key=key
         )
 
-    async def test(self, webhook_id: str) -> WebhookTest:
+    async def test(self, webhook_id: str, *, key: str | None = None) -> WebhookTest:
         """Send a test event now."""
-        return await self._client.send("POST", f"{_path(webhook_id)}/test", {}, WebhookTest)
+        return await self._client.send("POST", f"{_path(webhook_id)}/test", {}, WebhookTest, key=key)
 
-    async def remove(self, webhook_id: str) -> None:
+    async def remove(self, webhook_id: str, *, key: str | None = None) -> None:
         """Delete a webhook and its pending events."""
-        await self._client.send_no_content("DELETE", _path(webhook_id), None)
+        await self._client.send_no_content("DELETE", _path(webhook_id), None, key=key)
 
 
 def _path(webhook_id: str) -> str:

@@ -60,7 +60,7 @@ def list_factors() -> None:
 
 @factor.command()
 @click.argument("name")
-@context.everywhere
+@context.writing
 def add(name: str) -> None:
     """Add an authenticator app.
 

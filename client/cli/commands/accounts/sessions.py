@@ -80,7 +80,7 @@ def whoami() -> None:
 
 
 @click.command()
-@context.everywhere
+@context.writing
 def logout() -> None:
     """End the session, here and on every node.
 
