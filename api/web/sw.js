@@ -8,7 +8,8 @@
 const worker = self;
 const ROOT = new URL(".", location.href).pathname; // The page's path: "/", or that of `public_url`.
 const KEPT = ROOT === "/" ? "page" : `page:${ROOT}`;
-const PATIENCE_MS = 4_000; // How long to wait for an unresponsive node before serving the cached page.
+const PATIENCE_MS = 4_000; // How long to wait for the whole page before serving the cached one.
+const DOWNLOAD_MS = 120_000; // After this time, a stalled download gives its connection back.
 const FILE = /web\/[0-9a-f]{24}[\w./-]+/g;
 const ON_DEMAND = /\/locales\/|\/staff\.js$/;
 
@@ -16,37 +17,51 @@ const ON_DEMAND = /\/locales\/|\/staff\.js$/;
 // appears twice.
 const filesOf = (text) => [...new Set(text.match(FILE))].map((file) => ROOT + file);
 
-/**
- * Cache a page and its static files. The previous version's files stay cached for tabs that are still open. Translation
- * files are cached only on first use.
- */
-async function keep(answer) {
+const pathsIn = async (cache) => (await cache.keys()).map(({ url }) => new URL(url).pathname);
+
+/** Cache the static files without which a page would stay blank. Translation files are cached only on first use. */
+async function keepFiles(text) {
   const cache = await caches.open(KEPT);
-  const before = await cache.match(ROOT, { ignoreVary: true });
-  const files = filesOf(await answer.clone().text());
-  const stays = [ROOT, ...files, ...filesOf((await before?.text()) ?? "")];
-  const known = (await cache.keys()).map(({ url }) => new URL(url).pathname);
-  await cache.addAll(files.filter((path) => !ON_DEMAND.test(path) && !known.includes(path)));
-  await cache.put(ROOT, answer);
-  for (const path of known) if (!stays.includes(path)) await cache.delete(path, { ignoreVary: true });
+  const known = await pathsIn(cache);
+  await cache.addAll(filesOf(text).filter((path) => !ON_DEMAND.test(path) && !known.includes(path)));
 }
 
-async function page(event) {
-  /** @type {Response | null} */
-  let answer = null;
+/** Cache a page whose files are cached. The previous version's files stay cached for tabs that are still open. */
+async function keepPage(answer, text) {
+  const cache = await caches.open(KEPT);
+  const before = await cache.match(ROOT, { ignoreVary: true });
+  const stays = [ROOT, ...filesOf(text), ...filesOf((await before?.text()) ?? "")];
+  await cache.put(ROOT, answer);
+  for (const path of await pathsIn(cache))
+    if (!stays.includes(path)) await cache.delete(path, { ignoreVary: true });
+}
+
+/** Resolve with the node's response once the whole page and its files have arrived. Rejects if a transfer fails. */
+async function download(url, event) {
+  const answer = await fetch(url, {
+    redirect: "manual", // Let the browser itself follow a proxy's redirect.
+    signal: AbortSignal.timeout(DOWNLOAD_MS),
+  });
+  if (!answer.ok) return answer;
+  const text = await answer.clone().text();
   try {
-    answer = await fetch(event.request.url, {
-      redirect: "manual", // Let the browser itself follow a proxy's redirect.
-      signal: AbortSignal.timeout(PATIENCE_MS),
-    });
-  } catch {
-    // The network or the node is down, so fall back to the cached page.
+    await keepFiles(text);
+  } catch (error) {
+    if (error instanceof TypeError) throw error;
+    return answer; // The storage has failed, as on a full disk, and the older copy stays.
   }
-  // If caching fails, as on a full disk, the older copy stays.
-  if (answer?.ok) event.waitUntil(keep(answer.clone()).catch(() => {}));
+  event.waitUntil(keepPage(answer.clone(), text).catch(() => {}));
+  return answer;
+}
+
+/** Serve the node's page, or the cached one if the node fails or is slow. A slow download goes on, for the next load. */
+async function page(event) {
+  const loading = download(event.request.url, event).catch(() => null);
+  event.waitUntil(loading);
+  const answer = await Promise.race([loading, new Promise((done) => setTimeout(done, PATIENCE_MS))]);
   if (answer && answer.status < 500) return answer;
   const kept = await caches.match(ROOT, { ignoreVary: true });
-  if (!kept) return answer ?? Response.error();
+  if (!kept) return (await loading) ?? fetch(event.request);
   const headers = new Headers(kept.headers);
   for (const name of ["Content-Encoding", "Content-Length"]) headers.delete(name);
   return new Response((await kept.text()).replace("<html", "<html data-kept"), { headers });
@@ -67,7 +82,7 @@ worker.addEventListener("install", (event) => {
   event.addRoutes?.([
     { condition: { urlPattern: new worker.URLPattern({ pathname: `${ROOT}api/*` }) }, source: "network" },
   ]);
-  event.waitUntil(fetch(ROOT).then(keep));
+  event.waitUntil(download(ROOT, event));
 });
 
 // Show Web Push notifications: reminders, and changes that others made to the user's bookings.

@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
+
+import pytest
+import pytest_asyncio
+from aiohttp import web
+from aiohttp.test_utils import TestServer
 from playwright.async_api import Page
 
 from scripts.tools.cluster.cluster import ProcessCluster
+from tests.api.conftest import PASSWORD as CLERKS_PASSWORD
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
+from tests.api.support.accounts import create_clerk
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, close_ticket, date_of, day_after
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import MONDAY, booked, own_screen
-from tests.browser.pages import assert_accessible, log_in, log_out
+from tests.browser.owners import MONDAY, booked, own_screen, set_clock
+from tests.browser.pages import assert_accessible, goto_as, log_in, log_out
 from tests.browser.people import PASSWORD, Person
 
 FREE = "[data-state=free]"
@@ -91,3 +99,69 @@ async def test_cached_page_opens_and_booking_fails_over_when_node_dies(
     finally:
         serving.start()
         await cluster.wait_until_ready()
+
+
+class SlowLine:
+    """A proxy that can hold back the second half of the page until `resumed` is set, or cut it off."""
+
+    def __init__(self, node):
+        self.node = node
+        self.fault = None
+        self.resumed = asyncio.Event()
+
+    async def forward(self, request):
+        headers = {name: value for name, value in request.headers.items() if name != "If-None-Match"}
+        answer = await self.node.client.request(
+            request.method, request.path_qs, headers=headers, data=await request.read()
+        )
+        response = web.StreamResponse(status=answer.status, headers=answer.headers)
+        for name in ("Content-Encoding", "Content-Length", "Transfer-Encoding"):
+            response.headers.popall(name, None)
+        await response.prepare(request)
+        if request.path == "/" and self.fault:
+            await response.write(await answer.content.readexactly(200))
+            if self.fault == "cut":
+                request.transport.abort()
+                return response
+            await self.resumed.wait()
+        async for chunk in answer.content.iter_any():
+            await response.write(chunk)
+        return response
+
+
+@pytest_asyncio.fixture(loop_scope="session")
+async def line(node):
+    line = SlowLine(node)
+    app = web.Application()
+    app.router.add_route("*", "/{path:.*}", line.forward)
+    async with TestServer(app) as line.server:
+        yield line
+        line.resumed.set()
+
+
+@pytest.mark.parametrize("fault", ["stall", "cut"])
+async def test_front_desk_opens_when_the_rest_of_the_page_does_not_arrive(node, line, open_page, fault):
+    await create_clerk(node)
+    page = await open_page("about:blank", service_workers="allow")
+    await set_clock(page, node)
+    await goto_as(page, str(line.server.make_url("/#/desk")), "clerk", CLERKS_PASSWORD)
+    await installed(page)
+    line.fault = fault
+    await page.reload()
+    await expect(page.locator("html")).to_have_attribute("data-kept", "")
+    await expect(page.locator(".desk-sum")).to_be_visible()
+    await page.close()
+
+
+async def test_front_desk_that_was_reloaded_offline_returns_with_the_network(node, open_page):
+    await create_clerk(node)
+    page = await open_page("about:blank", service_workers="allow")
+    await goto_as(page, str(node.client.make_url("/#/desk")), "clerk", CLERKS_PASSWORD)
+    await installed(page)
+    await page.route("**/staff.js", lambda route: route.abort())
+    await page.context.set_offline(True)
+    await page.reload()
+    await expect(page.locator(".toast.bad").first).to_be_visible()
+    await page.unroute("**/staff.js")
+    await page.context.set_offline(False)
+    await expect(page.locator(".desk-sum")).to_be_visible()

@@ -16,6 +16,7 @@ const RENEWED = "renewed";
 const TYPED = "textarea, input:not([type]), input[type=text], input[type=search], input[type=password]";
 
 const { program: own, members: named = "" } = document.documentElement.dataset;
+const isCached = "kept" in document.documentElement.dataset; // The service worker has served its copy.
 let usedAt = performance.now();
 let timer = 0;
 
@@ -29,6 +30,7 @@ export function keepUpToDate() {
       },
       { capture: true, passive: true },
     );
+  if (isCached) timer = setTimeout(look, LOOK_MS); // The copy may be of an earlier release.
   onReopened(look); // upgrading a node drops its event streams, so check after a reconnect
   document.addEventListener("visibilitychange", () => {
     if (!document.hidden && performance.now() - usedAt > UNUSED_MS) look();
@@ -46,7 +48,7 @@ async function look() {
   const areOthers = programs.size === 1 && addresses !== sorted(named.split(" "));
   const state = `${program} ${addresses}`;
   if (programs.size === 1 && !isNew && !areOthers) return; // no upgrade, or the upgrade was rolled back
-  if ((isNew || areOthers) && sessionStorage.getItem(RENEWED) === state) return;
+  if ((isNew || areOthers) && !isCached && sessionStorage.getItem(RENEWED) === state) return;
   if ((isNew || areOthers) && !isUsed()) renew(state);
   else if (isNew) offer(state);
   timer = setTimeout(look, (areOthers ? UNUSED_MS : LOOK_MS) * (1 + Math.random()));
