@@ -8,8 +8,10 @@ from tests.api.conftest import Node
 from tests.browser.assertions import expect
 from tests.browser.booking import bar
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import MONDAY, own_screen
+from tests.browser.owners import MONDAY, booked, own_screen
+from tests.browser.support.dialogs import dialog, expect_no_dialog, press_in_dialog, submit_dialog
 from tests.browser.support.front_desk import booked_seats
+from tests.browser.support.navigation import open_admin_view
 
 
 async def test_unstored_refusal_after_unknown_outcome_is_not_final(
@@ -70,3 +72,125 @@ async def test_booking_is_repeated_with_its_key_after_any_failure_of_a_gateway(
     await expect(bar(page)).to_have_attribute("data-mode", "done")
     assert keys == keys[:1] * 5
     assert await booked_seats(node, token) == [("A1", "confirmed")]
+
+
+class Line:
+    """Records the keys of the writes to a path. While it `loses_answers`, the writes arrive and the page learns nothing."""
+
+    def __init__(self):
+        self.keys = []
+        self.loses_answers = True
+
+    async def carry(self, route: Route) -> None:
+        if route.request.method == "GET":
+            return await route.fallback()
+        self.keys.append(route.request.headers["idempotency-key"])
+        response = await route.fetch()
+        if not self.loses_answers:
+            return await route.fulfill(response=response)
+        # A refusal that is not stored ends the page's own attempts at once, and settles nothing.
+        is_repeat = self.keys.count(self.keys[-1]) > 1
+        status, code = (429, "too-many-attempts") if is_repeat else (503, "outcome-unknown")
+        return await route.fulfill(status=status, json={"type": f"urn:deskraft:problem:{code}"})
+
+
+async def sell_pack(page):
+    await page.locator("main").get_by_role("button", name="Grant passes").first.click()
+    await dialog(page).locator("[name=who]").fill("alice")
+    await dialog(page).locator("[type=radio]").first.check()
+    await dialog(page).locator("[name=amount]").fill("10")
+    await submit_dialog(page)
+
+
+async def unconfirmed_sale(node, page):
+    alice, line = await node.user(), Line()
+
+    async def balance():
+        return sum(
+            row["balance"] for row in (await (await node.get("/api/v1/me/passes", alice)).json())["balances"]
+        )
+
+    await page.route("**/api/v1/admin/passes", line.carry)
+    await page.goto(str(node.client.make_url("/#/desk/passes")))
+    await sell_pack(page)
+    await expect(dialog(page)).to_contain_text("Press again here")
+    line.loses_answers = False
+    return balance
+
+
+async def test_second_press_sells_nothing_more_and_a_second_pack_is_sold(node: Node, page) -> None:
+    balance = await unconfirmed_sale(node, page)
+    await submit_dialog(page)
+    await expect_no_dialog(page)
+    assert await balance() == 10
+    await sell_pack(page)
+    await expect_no_dialog(page)
+    assert await balance() == 20
+
+
+async def test_newly_opened_dialog_makes_a_new_sale(node: Node, page) -> None:
+    balance = await unconfirmed_sale(node, page)
+    await page.keyboard.press("Escape")
+    await press_in_dialog(page, "Discard changes")
+    await expect_no_dialog(page)
+    await sell_pack(page)
+    await expect_no_dialog(page)
+    assert await balance() == 20
+
+
+async def test_second_press_repeats_a_change_with_its_consent(node: Node, page) -> None:
+    await booked(node, await node.user(), "A1", MONDAY, 20)
+    line = Line()
+    await open_admin_view(page, "space?id=hq&tab=days")
+    await page.get_by_role("button", name="Add special days").click()
+    await page.locator("[name=first]").fill(MONDAY)
+    await press_in_dialog(page, "Add")
+    await dialog(page).get_by_role("radio", name="Cancel them").check()
+    await page.route("**/api/v1/admin/spaces/hq/**", line.carry)
+    await press_in_dialog(page, "Apply (1 booking)")
+    await expect(dialog(page)).to_contain_text("Press again here")
+    line.loses_answers = False
+    await press_in_dialog(page, "Add")
+    await expect_no_dialog(page)
+    assert line.keys == line.keys[:1] * 3
+
+
+async def test_key_lasts_until_a_definite_answer_or_until_its_screen_writes_again(
+    unbundled: Node, open_page: OpenPage
+) -> None:
+    page = await open_page(str(unbundled.client.make_url("/")))
+    await expect(page.get_by_role("heading", level=1)).to_be_attached()
+    lost = [(503, "outcome-unknown"), (403, "forbidden")]
+    keys, responses = [], []
+
+    async def respond(route: Route) -> None:
+        keys.append(route.request.headers["idempotency-key"])
+        status, code = responses.pop(0)
+        await route.fulfill(status=status, json={"type": f"urn:deskraft:problem:{code}"})
+
+    async def write(name, *answers):
+        """Return the key with which the page has sent the write, and the code that its caller got."""
+        responses.extend(answers)
+        code = await page.evaluate(
+            """async (name) => {
+                const { api } = await import(new URL("lib/requests.js", document.getElementById("app").src).href);
+                return api.post(`/api/v1/sink/${name}`).then(() => "", (error) => error.code);
+            }""",
+            name,
+        )
+        return keys[-1], code
+
+    await page.route("**/api/v1/sink/*", respond)
+    key, _ = await write("pause", *lost)
+    assert await write("pause", (409, "affected-changed")) == (key, "affected-changed")
+    assert await write("pause", (409, "seat-taken")) == (key, "seat-taken")
+    next_key, _ = await write("pause", *lost)
+    assert next_key != key
+    await write("resume", (200, ""))
+    assert (await write("pause", (200, "")))[0] != next_key
+
+    await page.evaluate("document.body.appendChild(document.createElement('dialog')).showModal()")
+    key, _ = await write("sell", *lost)
+    await write("other", (200, ""))
+    assert await write("sell", (200, "")) == (key, "")
+    assert (await write("sell", (200, "")))[0] != key

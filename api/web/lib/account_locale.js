@@ -7,7 +7,7 @@ import { browserTimeFormat, useTimeFormat } from "./time.js";
 
 const PATH = "/api/v1/me/locale";
 
-export const saveLocale = (body) => api.patch(PATH, body);
+export const saveLocale = (body) => api.patch(PATH, body, { isBackground: true });
 
 /** Store the page's language in an account that has just joined. The account works even if this fails. */
 export const keepLanguage = () => saveLocale({ language: apiLanguage() }).catch(() => {});

@@ -166,7 +166,7 @@ function fetchSoon() {
 function markRead() {
   if (!unread().length) return;
   inbox.readIndex = inbox.index;
-  api.post(`${PATH}/read`, { index: inbox.index }).catch(ignoreProblem);
+  api.post(`${PATH}/read`, { index: inbox.index }, { isBackground: true }).catch(ignoreProblem);
   draw();
 }
 

@@ -12,6 +12,7 @@ import { nameOf } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, today } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
+import { keepConsent, takeConsent } from "../../lib/unconfirmed.js";
 import { askAboutAffected } from "../admin/affected.js";
 import { field, form } from "../admin/forms.js";
 import { giveAway, pathOf, releasedList, remainingDays, termsText, words } from "../mine/assignments.js";
@@ -107,10 +108,11 @@ export async function assign({ space, date }, person = null) {
  * if the user cancels the prompt.
  */
 async function send(space, terms) {
-  for (let consent = {}; consent; ) {
+  for (let consent = takeConsent(terms) ?? {}; consent; ) {
     try {
       return await api.post(pathOf({ space_id: space.id }), { ...terms, ...consent });
     } catch (problem) {
+      if (problem.code === "outcome-unknown") keepConsent(terms, consent);
       if (problem.code !== "affected-changed") throw problem;
       const { affected } = problem.body;
       consent = affected.count ? await consentTo(space, affected) : {};

@@ -3,7 +3,6 @@
 // The sale and the booking are two requests. A sale stands even if the booking is then refused, because the member has
 // paid; the dialog says so, and does not sell again.
 
-import { newKey } from "../../lib/api.js";
 import { ValidationError } from "../../lib/components.js";
 import { el, fill, find } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -30,7 +29,7 @@ export class Sale {
   receipt = el("p", { role: "status", data: { sold: "" }, hidden: true });
   /** @type {any} The member, unit, shortfall and fields of the sale on offer, or null. */
   offer = null;
-  /** @type {{text: string, key: string} | null} The last grant that was not confirmed. Its retry has the same key. */
+  /** @type {string | null} The last grant, as JSON, if its outcome is unknown. */
   attempt = null;
 
   /** Offer a sale to this member if `cost` is beyond the member's balance, and withdraw the offer otherwise. */
@@ -71,13 +70,13 @@ export class Sale {
     if (body.valid_until < date || body.starts_on > date)
       throw new ValidationError(translate("desk.sale.tooShort"));
     const text = JSON.stringify(body);
-    if (this.attempt?.text !== text) {
-      // A second plan would grant nothing before the next renewal.
-      if (body.repeat && (await hasOwnPlan(person.id, unit)))
-        throw new ValidationError(translate("desk.sale.hasPlan"));
-      this.attempt = { text, key: newKey() };
-    }
-    await api.post(PASSES, body, { key: this.attempt.key });
+    // A second plan would grant nothing before the next renewal.
+    if (this.attempt !== text && body.repeat && (await hasOwnPlan(person.id, unit)))
+      throw new ValidationError(translate("desk.sale.hasPlan"));
+    await api.post(PASSES, body).catch((problem) => {
+      this.attempt = problem.code === "outcome-unknown" ? text : null;
+      throw problem;
+    });
     this.attempt = null;
     this.withdraw();
     const sold = { name: nameOf(person), amount: amountText(body.amount, unit) };

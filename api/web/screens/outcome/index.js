@@ -9,11 +9,12 @@
 
 import { lastIndex, newKey, onConnection, Problem } from "../../lib/api.js";
 import { onClock } from "../../lib/clock.js";
-import { byId, findAll } from "../../lib/dom.js";
+import { byId } from "../../lib/dom.js";
 import { readAgain } from "../../lib/event_stream.js";
 import { api } from "../../lib/requests.js";
 import { Dismissed, hasLapsed, onReturn, onUser, UNANSWERED, user } from "../../lib/session.js";
 import { busy } from "../../lib/ui.js";
+import { activePlace } from "../../lib/unconfirmed.js";
 import { clearFailures, showOutcome, showPending, waitText } from "./notices.js";
 import { readOutcome } from "./standing.js";
 
@@ -201,7 +202,7 @@ export function sendBooking(path, body, place, { view, ...details } = {}) {
  */
 export function awaitOutcome(request, view) {
   const delivery = deliveryOf(request);
-  const node = findAll(document, "dialog[open]").at(-1) ?? byId("main").firstChild;
+  const node = activePlace();
   delivery.sender?.reject(new Dismissed());
   return new Promise((resolve, reject) => {
     delivery.sender = { node, resolve, reject, view };
