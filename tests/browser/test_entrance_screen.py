@@ -30,6 +30,13 @@ IS_ALL_IN_VIEW = """() => {
     && [...document.querySelectorAll(".kiosk-seats > li, .qr")].every(isInWindow)
     && labels.every((label) => isWhole(label) && isReadable(label));
 }"""
+# Some systems' default font is as tall as this one: Noto Sans has these metrics.
+USE_TALL_FONT = """async () => {
+  const installed = ["Noto Sans", "DejaVu Sans", "Liberation Sans", "Arial"].map((name) => `local("${name}")`);
+  const font = new FontFace("Tall", installed.join(), { ascentOverride: "107%", descentOverride: "29%" });
+  document.fonts.add(await font.load());
+  document.documentElement.style.setProperty("--font", "Tall");
+}"""
 BOXES = "(tiles) => tiles.map((tile) => JSON.stringify(tile.getBoundingClientRect()))"
 
 
@@ -53,6 +60,13 @@ async def test_every_seat_and_the_code_are_in_view_in_both_orientations(
     await expect(page.locator(".qr")).to_have_count(1)
     await page.wait_for_function(IS_ALL_IN_VIEW)
     await page.set_viewport_size({"width": 1080, "height": 1920})
+    await page.wait_for_function(IS_ALL_IN_VIEW)
+
+
+async def test_labels_stay_readable_in_a_tall_font(node: Node, open_page: OpenPage) -> None:
+    page = await open_entrance_screen(node, open_page, LABELS["200 with rooms"])
+    await page.evaluate(USE_TALL_FONT)
+    await page.set_viewport_size({"width": 1900, "height": 1080})  # The tiles are fitted again.
     await page.wait_for_function(IS_ALL_IN_VIEW)
 
 
