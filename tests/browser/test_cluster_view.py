@@ -223,3 +223,13 @@ async def test_admin_transfers_leadership_and_triggers_snapshot(
     await page.get_by_role("button", name=f"Snapshot: {heir.id}").click()
     await page.get_by_role("dialog").get_by_role("button", name="Snapshot").click()
     await expect(page.locator("#toasts")).to_contain_text(f"{heir.id}: snapshot saved, up to entry")
+
+
+async def test_no_node_looks_alive_once_none_answers(node: Node, page: Page) -> None:
+    await page.goto(str(node.client.make_url("/#/cluster")))
+    await expect(member(page, "n1").get_by_role("button").first).to_be_visible()
+    await page.route("**/api/v1/cluster", lambda route: route.abort())
+    await expect(page.locator("li[data-member]:not([data-role=silent])")).to_have_count(0)
+    await expect(page.locator(".members").get_by_role("button")).to_have_count(0)
+    await page.unroute("**/api/v1/cluster")
+    await expect(member(page, "n1")).not_to_have_attribute("data-role", "silent")

@@ -90,6 +90,12 @@ export function picture(answers) {
   };
 }
 
+/** Return what remains of the last picture once no member responds. */
+export function silenced(last) {
+  const silence = { heard: false, answers: false, leads: false, role: "silent", lag: null };
+  return { ...last, leaderId: null, members: last.members.map((member) => ({ ...member, ...silence })) };
+}
+
 /**
  * Choose among the nodes' verdicts, keyed by node id: the leader's, or else that of a node which follows it. Return null
  * if no such node has sent one.
