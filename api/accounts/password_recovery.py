@@ -32,6 +32,7 @@ from deskraft.statemachine.accounts.password_recovery.model import (
 )
 from deskraft.statemachine.accounts.password_recovery.rules import gets_link, may_have_password
 from deskraft.statemachine.delivery.address_consent.rules import network_limit, spent_until_ms
+from deskraft.statemachine.limits import RESET_MS
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 
@@ -42,12 +43,19 @@ class AskResetBody(Body, frozen=True):
     login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
 
 
-class ResetBody(Body, frozen=True):
-    """The code from the email, and the new password."""
+class ResetCodeBody(Body, frozen=True):
+    """The code from the email."""
 
     code: Annotated[str, Meta(max_length=MAX_SECRET_CHARACTERS)]
+
+
+class ResetBody(ResetCodeBody, frozen=True):
+    """The code from the email, and the new password."""
+
     new_password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]
 
+
+_EXAMPLE_CODE = "NgOBUy2AbRAPosHxUuNyXo7cWpA1qgTfEd2Kb9RsLmZ"
 
 ROUTES = Routes()
 
@@ -112,13 +120,35 @@ def _addressee(state: State, name: str, now_ms: int) -> tuple[str, Advice | None
 
 
 @ROUTES.post(
+    "/api/v1/auth/reset/check",
+    "Check a reset link",
+    {204: None},
+    access="public",
+    body=ResetCodeBody,
+    keyed=False,
+    problems=("reset-ended",),
+    example={"code": _EXAMPLE_CODE},
+)
+async def check(context: RequestContext, body: ResetCodeBody) -> web.Response:
+    """Refuses a link that is unknown, used or expired, so that nobody chooses a password in vain. It changes nothing."""
+    state = await context.read_state()
+    code = body.code.strip()
+    pending = state.accounts.resets_by_hash.get(hash_of(code))
+    if pending is None:
+        _by_operator_code(context, state, code)
+    elif pending.asked_at_ms + RESET_MS <= context.services.replica.now_ms():
+        raise ApiError("reset-ended")
+    return empty_response(context.index)
+
+
+@ROUTES.post(
     "/api/v1/auth/reset/confirm",
     "Set a new password with a reset link",
     {204: None},
     access="public",
     body=ResetBody,
     problems=("reset-ended", "weak-password", "passwords-off", "sso-not-allowed"),
-    example={"code": "NgOBUy2AbRAPosHxUuNyXo7cWpA1qgTfEd2Kb9RsLmZ", "new_password": "a longer pass phrase"},
+    example={"code": _EXAMPLE_CODE, "new_password": "a longer pass phrase"},
 )
 async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
     """Sets the password, and revokes the user's sessions, access tokens, calendar feeds, invitations, deputies and push

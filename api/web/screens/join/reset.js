@@ -7,8 +7,8 @@ import { MAX_ADDRESS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
-import { needLogIn } from "../../lib/session.js";
-import { toast } from "../../lib/ui.js";
+import { needLogIn, user } from "../../lib/session.js";
+import { problemText, toast } from "../../lib/ui.js";
 import { formCard, newPasswordField } from "../account/password.js";
 import { exactInput, field } from "../admin/forms.js";
 
@@ -41,7 +41,19 @@ async function offerLink() {
     : card("reset", translate("app.forgot"), el("p", { text: translate(instead) }));
 }
 
-function chooseCard(code) {
+/** Build the notice about a link that is no longer valid, and the way to get another. */
+const offerAnother = async (problem) => [
+  el("p", { class: "bad", role: "alert", text: problemText(problem) }),
+  await offerLink(),
+];
+
+/** Build the form for the new password, unless the link is known to be dead. */
+async function openLink(code, body) {
+  const problem = await api.post(`${PATH}/check`, { code }, { signed: false }).catch((error) => error);
+  return problem.code === "reset-ended" ? offerAnother(problem) : chooseCard(code, body);
+}
+
+function chooseCard(code, body) {
   const password = newPasswordField();
   return formCard(
     "reset",
@@ -49,10 +61,16 @@ function chooseCard(code) {
     [el("p", { class: "quiet", text: translate("reset.ends") }), password.node],
     translate("account.change"),
     async () => {
-      await api.post(`${PATH}/confirm`, { code, new_password: password.value() }, { signed: false });
-      toast(translate("reset.done"));
+      try {
+        await api.post(`${PATH}/confirm`, { code, new_password: password.value() }, { signed: false });
+      } catch (problem) {
+        if (problem.code !== "reset-ended") throw problem;
+        fill(body, await offerAnother(problem));
+        return;
+      }
       go("book");
-      needLogIn().catch(() => {});
+      if (user()) toast(translate("reset.done"));
+      else needLogIn({ logIn: translate("reset.done") }).catch(() => {});
     },
   );
 }
@@ -65,7 +83,6 @@ export default {
   show(container, { code = "" }) {
     const body = el("div", { class: "panels" });
     container.append(el("h1", { text: translate("account.newPassword") }), body);
-    if (code) body.append(chooseCard(code));
-    else loadInto(body, offerLink);
+    loadInto(body, code ? () => openLink(code, body) : offerLink);
   },
 };
