@@ -8,6 +8,8 @@ from msgspec import Meta, Struct
 
 from deskraft.wire.fields import known
 
+_INHERITED = Meta(description="From the template for all spaces, which is sent while this space has none.")
+
 
 class MailTextView(Struct, frozen=True):
     """The template for one kind of email in one language. An empty `subject` or `opening` means the default."""
@@ -32,6 +34,8 @@ class MailTextView(Struct, frozen=True):
     opening: str
     usual_subject: str
     usual_opening: str
+    inherited_subject: Annotated[str, _INHERITED] = ""
+    inherited_opening: Annotated[str, _INHERITED] = ""
 
 
 class MailTextsView(Struct, frozen=True):

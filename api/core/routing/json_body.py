@@ -53,6 +53,7 @@ INVISIBLE = re.compile("[\\x00-\\x1f\\x7f-\\x9f\\u061c\\u200e\\u200f\\u2028-\\u2
 # Fields exempt from the check for invisible characters. Logins have their own validation, passwords are never displayed, and
 # CSV contains line breaks and is checked cell by cell.
 _CHECKED_ELSEWHERE = frozenset({"login", "password", "old_password", "new_password", "csv"})
+_MULTILINE = frozenset({"opening"})  # These fields may have line breaks, but no other invisible characters.
 
 
 class _MemberError(ValueError):
@@ -67,6 +68,8 @@ class _MemberError(ValueError):
 def _checked_pairs(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     for key, value in pairs:
         texts = value if isinstance(value, list) else (value,)
+        if key in _MULTILINE and isinstance(value, str):
+            texts = value.replace("\r\n", "\n").split("\n")
         if key not in _CHECKED_ELSEWHERE and any(
             isinstance(text, str) and INVISIBLE.search(text) for text in texts
         ):

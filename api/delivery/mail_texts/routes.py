@@ -44,6 +44,7 @@ async def mail_texts(context: RequestContext, _: None) -> web.Response:
     for language in get_args(Language):
         for kind in get_args(TextKind):
             custom = state.notifications.texts.get((space_id, language, kind))
+            inherited = None if custom else state.notifications.text_for(space_id, language, kind)
             subject, opening = usual_words(language, kind)
             views.append(
                 MailTextView(
@@ -53,6 +54,8 @@ async def mail_texts(context: RequestContext, _: None) -> web.Response:
                     custom.opening if custom else "",
                     subject,
                     opening,
+                    inherited.subject if inherited else "",
+                    inherited.opening if inherited else "",
                 )
             )
     return json_response(MailTextsView(space_id or None, views), context.index)
@@ -93,6 +96,8 @@ async def preview(context: RequestContext, body: MailTextBody) -> web.Response:
     )
     if space is None:
         raise ApiError("unknown-space")
+    if text.space_id and not text.subject and not text.opening:
+        text = state.notifications.text_for("", text.language, text.kind) or text
     email = sample(state, space, text, context.services.replica.now_ms())
     email = with_footer(with_contact(with_address(email, space), space), "")
     brand = brand_of(state)

@@ -3,6 +3,8 @@
 
 import { api } from "./requests.js";
 
+const NEVER_TYPED = { isUnknown: true };
+
 const textOf = (value) => JSON.stringify(value ?? null);
 const isRecord = (value) => value?.constructor === Object;
 const includes = (list, item) => list.some((other) => textOf(other) === textOf(item));
@@ -35,4 +37,22 @@ export const readFresh = (path, query = {}) => api.get(path, query, { refusesSta
 export async function rebased(path, loaded, bodyOf, edits) {
   const before = bodyOf(loaded);
   return merged(before, { ...before, ...edits }, bodyOf(await readFresh(path)));
+}
+
+/**
+ * Return a form's function for saving. It calls `send` with those fields of `read()` that the user has edited since the
+ * form was built or saved. Without edits, it sends nothing and resolves with true.
+ */
+export function editSender(read, send) {
+  let saved = read();
+  return async () => {
+    const values = read();
+    const edits = Object.entries(values).filter(([name, value]) => textOf(value) !== textOf(saved[name]));
+    if (!edits.length) return true;
+    // After a failure the edits may be stored, so a return to the old values must be sent too.
+    for (const [name] of edits) saved[name] = NEVER_TYPED;
+    const result = await send(Object.fromEntries(edits));
+    saved = values;
+    return result;
+  };
 }

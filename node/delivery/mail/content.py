@@ -23,7 +23,7 @@ from deskraft.node.delivery import localization
 from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.delivery.localization import Language, Reader
 from deskraft.node.delivery.mail.schedule import schedule_of, zone_of
-from deskraft.node.delivery.mail.templates import filled
+from deskraft.node.delivery.mail.templates import filled, filled_lines
 from deskraft.node.delivery.mail.wording import ROOM_WORDS, WORDS, Words
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import (
@@ -379,7 +379,7 @@ def _email(
     if own is not None:
         values = {"seat": label, "space": space_name, "when": start_text, "reason": plain(reason)}
         subject = filled(own.subject, {**values, "usual": subject}) or subject
-        opening = filled(own.opening, {**values, "usual": opening}) or opening
+        opening = filled_lines(own.opening, {**values, "usual": opening}) or opening
     check_in = _check_in_remark(state, reader, booking)
     remarks += check_in
     if len(dates) > 1:

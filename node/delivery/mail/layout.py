@@ -44,7 +44,7 @@ def _lines(facts: Sequence[Fact]) -> str:
 
 def html_of(email: MailContent, brand: Brand, logo_url: str) -> str:
     """Render the email's HTML body. The email's `page` is its one button."""
-    body = [_paragraph(escape(email.opening), "font-size:18px")]
+    body = [_paragraph(escape(email.opening).replace("\n", "<br>"), "font-size:18px")]
     if email.code:
         body.append(_paragraph(f"<strong>{escape(email.code)}</strong>", "font-size:24px;letter-spacing:2px"))
     body += _rows(email.facts, "span")

@@ -27,3 +27,8 @@ def validate_template(template: str) -> str | None:
 def filled(template: str, values: Mapping[str, str]) -> str:
     """Fill in the template's placeholders. A placeholder without a value is removed."""
     return " ".join(_NAME.sub(lambda found: values.get(found[1], ""), template).split())
+
+
+def filled_lines(template: str, values: Mapping[str, str]) -> str:
+    """Fill in a template like `filled`, and keep its line breaks."""
+    return "\n".join(filled(line, values) for line in template.splitlines()).strip()

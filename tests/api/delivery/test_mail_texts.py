@@ -81,6 +81,20 @@ async def test_mail_text_preview_renders_without_saving(node: Node) -> None:
     assert not node.replica.state.notifications.texts
 
 
+async def test_preview_for_a_space_shows_what_is_sent_with_its_line_breaks(node: Node) -> None:
+    admin = await node.admin()
+    assert (
+        await node.put(PATH, OURS | {"opening": "{usual}\r\n\r\nThe  code is 4711."}, admin)
+    ).status == 204
+    opening = (await opening_of(node, "hq", "A1"))[1]
+    assert opening == "Your desk is booked.\n\nThe code is 4711."
+    seen = await (await node.post(f"{PATH}/preview", OURS | {"opening": "", "space_id": "hq"}, admin)).json()
+    assert opening in seen["text"]
+    assert "booked.<br><br>The code" in seen["html"]
+    for words in ({"subject": "A\nBcc: b@example.org"}, {"opening": "A\n\u202eB"}):
+        await expect_problem(await node.put(PATH, OURS | words, admin), 422, "invalid-body")
+
+
 async def test_mail_texts_require_admin_and_valid_body(node: Node) -> None:
     token, admin = await node.user(), await node.admin()
     await expect_problem(await node.get(PATH, token), 403, "forbidden")

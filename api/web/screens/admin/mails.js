@@ -3,6 +3,7 @@
 import { SITE } from "../../lib/base_path.js";
 import { load } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
+import { merged, readFresh } from "../../lib/edits.js";
 import { apiLanguage, knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
@@ -62,12 +63,19 @@ function testCard(ownAddress) {
   return settings(content, send, t("testMail.send"));
 }
 
+/** Return the custom words that are sent: a space's own, or else those for all spaces. */
+const wordsOf = (text) => ({
+  subject: text.subject || (text.inherited_subject ?? ""),
+  opening: text.opening || (text.inherited_opening ?? ""),
+});
+
 /** Open the editor for one email template, with a preview and a button that restores the default text. */
 async function edit(text, spaceId, redraw) {
+  const loaded = wordsOf(text);
   const subject = el("input", {
     name: "subject",
     maxlength: 150,
-    value: text.subject,
+    value: loaded.subject,
     placeholder: text.usual_subject,
   });
   const opening = el("textarea", {
@@ -76,7 +84,7 @@ async function edit(text, spaceId, redraw) {
     maxlength: 1000,
     placeholder: text.usual_opening,
   });
-  opening.value = text.opening;
+  opening.value = loaded.opening;
   const shown = el("div", { "aria-live": "polite" });
   const body = (words) => ({
     language: text.language,
@@ -84,7 +92,15 @@ async function edit(text, spaceId, redraw) {
     ...(spaceId ? { space_id: spaceId } : {}),
     ...words,
   });
-  const written = () => ({ subject: subject.value, opening: opening.value.split(/\s+/).join(" ") });
+  const written = () => ({ subject: subject.value, opening: opening.value });
+  const save = async () => {
+    const { items } = await readFresh(PATH, { space_id: spaceId });
+    const stored = wordsOf(
+      items.find(({ language, kind }) => language === text.language && kind === text.kind),
+    );
+    const words = merged(loaded, written(), stored);
+    if (words !== stored) await api.put(PATH, body(words));
+  };
   const look = () =>
     load(shown, async () => {
       const seen = await api.post(`${PATH}/preview`, body(written()));
@@ -113,7 +129,7 @@ async function edit(text, spaceId, redraw) {
       ),
       shown,
     ],
-    work: () => api.put(PATH, body(written())),
+    work: save,
   });
   if (done) toast(t("saved"));
   await redraw();
@@ -142,7 +158,7 @@ export default {
               [
                 nameOf(text.kind),
                 [
-                  `${text.opening || text.usual_opening} `,
+                  `${wordsOf(text).opening || text.usual_opening} `,
                   Boolean(text.subject || text.opening) && el("span", { class: "chip", text: t("ownWords") }),
                 ],
                 rowActions(nameOf(text.kind), [

@@ -72,8 +72,8 @@ def list_texts(space_id: str | None) -> None:
     table = render.table("Language", "Email", "Subject", "Opening", "")
     for template in templates:
         custom_mark = "own" if template.subject or template.opening else ""
-        subject = template.subject or template.usual_subject
-        opening = template.opening or template.usual_opening
+        subject = template.subject or template.inherited_subject or template.usual_subject
+        opening = template.opening or template.inherited_opening or template.usual_opening
         table.add_row(template.language, template.kind, subject, opening, custom_mark)
     context.show({"items": templates}, table)
 
