@@ -1,5 +1,6 @@
 // The account card for editing the user's display name.
 
+import { editSender } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { renew, user } from "../../lib/session.js";
@@ -10,6 +11,10 @@ import { formCard } from "./password.js";
 
 export function nameCard() {
   const name = fullNameInput(user().display_name ?? "");
+  const save = editSender(
+    () => ({ display_name: name.value }),
+    (body) => api.put("/api/v1/me/display-name", body),
+  );
   const hint = translate("account.nameHint", { login: user().login });
   const card = formCard(
     "name",
@@ -17,7 +22,7 @@ export function nameCard() {
     [field(translate("app.fullName"), name, hint)],
     translate("account.saveName"),
     async () => {
-      await api.put("/api/v1/me/display-name", { display_name: name.value });
+      await save();
       fields.saved();
       toast(translate("account.nameSaved"));
       await renew();

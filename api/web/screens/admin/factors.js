@@ -2,6 +2,7 @@
 
 import { loadInto } from "../../lib/components.js";
 import { choice } from "../../lib/dom.js";
+import { editSender } from "../../lib/edits.js";
 import { api } from "../../lib/requests.js";
 import { toast } from "../../lib/ui.js";
 import { field, frame, settings, t } from "./common.js";
@@ -10,12 +11,17 @@ import { FACTOR_POLICIES } from "./facts.js";
 const PATH = "/api/v1/admin/factor-policy";
 
 function show(container) {
-  loadInto(frame(container, "factors"), async () => {
+  loadInto(frame(container, "factors"), async (redraw) => {
     const options = FACTOR_POLICIES.map((each) => [each, t(`requiredOf.${each}`)]);
     const who = choice(options, (await api.get(PATH)).required_of, { name: "required_of" });
+    const save = editSender(
+      () => ({ required_of: who.value }),
+      (body) => api.put(PATH, body, { handlesRefusal: true }),
+    );
     return settings(field(t("requiredOf"), who, t("requiredOfHint")), async () => {
-      await api.put(PATH, { required_of: who.value });
+      await save();
       toast(t("saved"));
+      await redraw();
     });
   });
 }

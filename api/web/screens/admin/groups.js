@@ -134,7 +134,10 @@ function group(container, id) {
           members.length > 0 && addPerson(),
           act(t("rename"), {
             content: nameField(name),
-            work: (shape) => api.patch(pathOf(id), { name: new FormData(shape).get("name") }),
+            async work(shape) {
+              const edited = new FormData(shape).get("name");
+              if (edited !== name) await api.patch(pathOf(id), { name: edited });
+            },
           }),
           button(t("removeGroup"), () => remove(id, name), "danger"),
         ),

@@ -4,6 +4,7 @@
 import { load, ValidationError } from "../../lib/components.js";
 import { mayLeave, stillWanted } from "../../lib/dialog.js";
 import { choice, el, fill } from "../../lib/dom.js";
+import { merged, readFresh, rebased } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { api } from "../../lib/requests.js";
@@ -71,6 +72,14 @@ function presetField(presets) {
   return el("label", { class: "field" }, el("span", { text: t("sso.preset") }), select, hint);
 }
 
+/** Resolve with the settings of the stored provider, with the edits that lead from `loaded` to `edited`. */
+async function onStoredProvider(loaded, edited) {
+  const stored = (await readFresh(PATH)).providers.find(({ id }) => id === loaded.id);
+  if (!stored) throw new ValidationError(translate("problem.provider-not-found"));
+  const bodyOf = (provider) => Object.fromEntries(Object.keys(edited).map((name) => [name, provider[name]]));
+  return merged(bodyOf(loaded), edited, bodyOf(stored));
+}
+
 /** Open the dialog that adds or edits an identity provider, and resolve with the saved provider. */
 async function edit(now, presets = []) {
   const groups = await stillWanted(readGroups());
@@ -132,7 +141,8 @@ async function edit(now, presets = []) {
           groups.map((each, at) => [each.id, mapped[at].value]).filter(([, name]) => name),
         ),
       };
-      return await api.put(`${PATH}/providers/${id}`, now.id ? body : { ...body, is_new: true });
+      const provider = now.id ? await onStoredProvider(now, body) : { ...body, is_new: true };
+      return await api.put(`${PATH}/providers/${id}`, provider);
     },
   });
 }
@@ -214,11 +224,14 @@ function applicantRow(each, act) {
   );
 }
 
-function passwords(named) {
+function passwords(named, redraw) {
   const logins = input("logins", named.join(", "));
   return settings(field(t("sso.breakGlass"), logins, t("sso.breakGlassHint")), async () => {
-    await api.put(`${PATH}/break-glass`, { logins: logins.value.match(/[^\s,](?:[^,]*[^\s,])?/g) ?? [] });
+    const edits = { logins: logins.value.match(/[^\s,](?:[^,]*[^\s,])?/g) ?? [] };
+    const bodyOf = (record) => ({ logins: record.break_glass });
+    await api.put(`${PATH}/break-glass`, await rebased(PATH, { break_glass: named }, bodyOf, edits));
     toast(t("saved"));
+    await redraw();
   });
 }
 
@@ -243,7 +256,7 @@ function show(container, { code = "" }) {
         applicants.length > 0 &&
           section(t("sso.waiting"), "", adminList(applicants.map((each) => applicantRow(each, act)))),
         providers.map((each) => providerCard(each, act, saved?.id === each.id && saved.warning)),
-        providers.length ? passwords(named) : el("p", { text: t("sso.none") }),
+        providers.length ? passwords(named, draw) : el("p", { text: t("sso.none") }),
       );
     });
   draw();

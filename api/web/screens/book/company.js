@@ -4,6 +4,7 @@
 import { Problem } from "../../lib/api.js";
 import { rowButton } from "../../lib/components.js";
 import { arrange, el, fill, refill, setOutdated, withTimes } from "../../lib/dom.js";
+import { readFresh } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
@@ -192,7 +193,7 @@ export class Company {
 
   /** Follow or unfollow a colleague. Followers are notified when the colleague books. */
   async toggleFollowing(person) {
-    const rest = (await readFollowed()).filter((each) => each !== person.login);
+    const rest = (await readFollowed(readFresh)).filter((each) => each !== person.login);
     await api.put(COLLEAGUES, { logins: person.followed ? rest : [...rest, person.login] });
     this.followed = null;
     toast(translate(person.followed ? "book.unfollowed" : "book.followed", { who: nameOf(person) }));
@@ -215,4 +216,4 @@ export class Company {
   }
 }
 
-const readFollowed = async () => (await api.get(COLLEAGUES)).colleagues.map((each) => each.login);
+const readFollowed = async (read = api.get) => (await read(COLLEAGUES)).colleagues.map((each) => each.login);

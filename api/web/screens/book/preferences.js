@@ -2,6 +2,7 @@
 // the action bar.
 
 import { choice } from "../../lib/dom.js";
+import { rebased } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
@@ -10,6 +11,8 @@ import { button } from "../../lib/ui.js";
 const FAVOURITES = "/api/v1/me/favourites";
 
 const isSameSeat = (one, other) => one.space_id === other.space_id && one.seat_id === other.seat_id;
+
+const bodyOf = ({ items }) => ({ seats: items.map(({ space_id, seat_id }) => ({ space_id, seat_id })) });
 
 export class Preferences {
   static async read() {
@@ -47,12 +50,10 @@ export class Preferences {
     };
     const toggle = async () => {
       const rest = this.favourites.filter((each) => !isSameSeat(each, place));
-      const seats = (isFavourite() ? rest : [place, ...rest]).map(({ space_id, seat_id }) => ({
-        space_id,
-        seat_id,
-      }));
-      await api.put(FAVOURITES, { seats });
-      this.favourites = seats;
+      const edits = bodyOf({ items: isFavourite() ? rest : [place, ...rest] });
+      const body = await rebased(FAVOURITES, { items: this.favourites }, bodyOf, edits);
+      await api.put(FAVOURITES, body);
+      this.favourites = body.seats;
       draw();
     };
     const star = button("", toggle, "quiet only book-star", {

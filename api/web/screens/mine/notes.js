@@ -1,5 +1,6 @@
 // The dialog that edits a booking's subject and its note for staff. A desk booking's subject is private to its owner.
 
+import { editSender } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
@@ -8,8 +9,8 @@ import { roomOf } from "../rooms/attendees.js";
 import { placeName } from "./labels.js";
 
 /**
- * Prompt for a booking's subject and note; for someone else's booking, only for the note. Resolve with the updated
- * booking, or with undefined if cancelled.
+ * Prompt for a booking's subject and note; for someone else's booking, only for the note. Resolve with
+ * undefined if cancelled.
  */
 export function writeOn(booking) {
   const [subject, note] = ["subject", "note"].map((name) => textInput(name, { value: booking[name] }));
@@ -26,9 +27,9 @@ export function writeOn(booking) {
       field(translate("desk.note"), note, translate("mine.noteHint")),
     ],
     send: translate("admin.save"),
-    work: async () => {
-      const body = { note: note.value.trim(), ...(isOwn ? { subject: subject.value.trim() } : {}) };
-      return await api.post(bookingPath(booking.id, "note"), body);
-    },
+    work: editSender(
+      () => ({ note: note.value.trim(), subject: subject.value.trim() }),
+      (edits) => api.post(bookingPath(booking.id, "note"), edits),
+    ),
   });
 }
