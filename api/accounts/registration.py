@@ -27,6 +27,7 @@ from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.people import DisplayName, display_name_of
 from deskraft.api.core.views.serializers import group_names, sends_mail
+from deskraft.api.delivery.sinks.errors import invitation_errors
 from deskraft.api.spaces.spaces.schemas import GroupId
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
@@ -223,8 +224,11 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     """
     state, _user = await require_admin(context)
     with_code = is_stepped_up(context)
+    errors = invitation_errors(state)
     views = [
-        pre_encoded(_view(context, state, invitation, with_code=with_code))
+        pre_encoded(
+            _view(context, state, invitation, with_code=with_code, mail_error=errors.get(invitation.id))
+        )
         async for invitation in paced(list(state.registration.invitations.values()))
         if invitation.by_user_id and not invitation.user_id and is_good(state, invitation)
     ]
@@ -254,7 +258,12 @@ def _refuse_odd(address: str) -> None:
 
 
 def _view(
-    context: RequestContext, state: State, invitation: Invitation, *, with_code: bool
+    context: RequestContext,
+    state: State,
+    invitation: Invitation,
+    *,
+    with_code: bool,
+    mail_error: str | None = None,
 ) -> InvitationView:
     # A mailed code is shown only to its recipient: an account created with it gets that address.
     code = None if invitation.address or not with_code else context.services.invitation_secrets.of(invitation)
@@ -271,4 +280,5 @@ def _view(
         expires_at=instant_of_ms(invitation.expires_at_ms),
         display_name=invitation.display_name or None,
         staff_of=invitation.staff_of,
+        mail_error=mail_error,
     )

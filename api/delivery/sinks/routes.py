@@ -22,6 +22,7 @@ from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.routing.paging import next_link
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.delivery.sinks.errors import current_error
 from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, to_public_event
 from deskraft.statemachine.delivery.sinks.model import (
     DropLetters,
@@ -199,7 +200,7 @@ def sink_view(context: RequestContext, sink: Sink) -> SinkView:
         missed=sink.missed,
         dropped=sink.dropped,
         troubled_since=instant_of_ms(sink.troubled_ms) if sink.troubled_ms else None,
-        why=sink.why,
+        why=current_error(state, sink),
         next_attempt_at=instant_of_ms(min(row.due_ms for row in retries.values())) if retries else None,
         revision=sink.revision,
         url=webhook_url(context, sink.id, sink.webhook) if sink.webhook is not None else None,

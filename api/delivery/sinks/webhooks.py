@@ -25,6 +25,7 @@ from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.delivery.sinks.errors import current_error
 from deskraft.api.delivery.sinks.schemas import NewWebhookBody, RotateBody, WebhookChangeBody
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.node.delivery.chat.messages import test_line
@@ -333,7 +334,7 @@ def _view(context: RequestContext, sink: Sink, webhook: Webhook) -> WebhookView:
         missed=sink.missed,
         dropped=sink.dropped,
         troubled_since=instant_of_ms(sink.troubled_ms) if sink.troubled_ms else None,
-        why=sink.why or None,
+        why=current_error(state, sink) or None,
         old_secret_until=instant_of_ms(until_ms) if until_ms else None,
         chat=webhook.chat or None,
     )

@@ -101,10 +101,12 @@ export function newcomersCard(onInvited = () => {}) {
         isComplete && items.some(isSample)
           ? people.filter((person) => !person.invitation).map((person) => person.id)
           : null;
+      const failed = people.filter((person) => person.invitation?.mail_error).length;
       const summary = [
         t(isComplete ? "newcomers.count" : "newcomers.many", { count: people.length }),
         isComplete && uninvited > 0 && invited.length > 0 && t("newcomers.uninvited", { count: uninvited }),
-        isComplete && !uninvited && t("newcomers.allInvited"),
+        failed > 0 && t("newcomers.failedCount", { number: failed }),
+        isComplete && !uninvited && !failed && t("newcomers.allInvited"),
       ];
       node.hidden = !people.length;
       fill(
@@ -138,6 +140,7 @@ function changeAddress({ login, email }) {
     content: field(t("column.email"), input, t("person.changeEmailHint")),
     send: t("save"),
     async work() {
+      if (input.value === email) return true; // A colleague may have corrected the address meanwhile.
       const body = {
         what: "people",
         csv: csvOf([
@@ -171,7 +174,12 @@ export function invitationCard(person, redraw) {
   return card(
     "person-invitation",
     t("invited"),
-    el("p", { text: status }),
+    invitation?.mail_error
+      ? el("p", {
+          class: "bad",
+          text: t("person.mailFailed", { email: person.email, why: invitation.mail_error }),
+        })
+      : el("p", { text: status }),
     el(
       "div",
       { class: "row" },

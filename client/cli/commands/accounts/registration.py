@@ -218,6 +218,8 @@ def list_invitations() -> None:
             filter(None, [item.display_name, item.role, *staff_roles, *(group.name for group in item.groups)])
         )
         destination = item.address or item.url or "not shown"
+        if item.mail_error:
+            destination += f" (not delivered: {item.mail_error})"
         table.add_row(
             item.id, render.utc(item.expires_at), str(item.uses_left), invitee, item.by, destination
         )

@@ -121,6 +121,7 @@ def _state(profile: Profile) -> str:
         until = f" until {render.utc(profile.desks_end_at)} UTC" if profile.desks_end_at else ""
         states.append(f"holds desks{until}")
     states += [] if profile.joined else ["invited" if profile.invitation else "not invited"]
+    states += ["the email failed"] if profile.invitation and profile.invitation.mail_error else []
     states += [f"same address as {', '.join(profile.duplicates)}"] if profile.duplicates else []
     states += ["has to change the password"] if profile.password_change_needed else []
     states += [f"staff of {', '.join(profile.staff_of)}"] if profile.staff_of else []
