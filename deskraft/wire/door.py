@@ -53,6 +53,9 @@ class NowView(Struct, frozen=True):
     name: str
     timezone: str
     seats: list[SeatNowView]
+    own_fixed_desks: Annotated[
+        tuple[str, ...], Meta(description="Ids of the seats that the caller holds now as fixed desks.")
+    ] = ()
 
 
 class KioskView(Struct, frozen=True):

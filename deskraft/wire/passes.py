@@ -204,6 +204,15 @@ class CostView(Struct, frozen=True, omit_defaults=True):
         Meta(description="What can pay for the booking's date, if that differs from `balance`."),
     ] = None
     shortage: ShortageView | None = None
+    balance_after: Annotated[
+        Amount | None,
+        Meta(
+            description="The balance after a move, if the move touches another month or a pack's last date."
+        ),
+    ] = None
+    left_after: Annotated[
+        Amount | None, Meta(description="What can pay for the booking's date after such a move.")
+    ] = None
 
 
 class ChargesView(Struct, frozen=True):

@@ -178,3 +178,13 @@ test("a part of the screen cannot write the state's fields", () => {
   state.choice.start = "09:00";
   assert.equal(state.choice.start, "14:00");
 });
+
+test("a lost desk is replaced by one with its features, also where the usual desk is free", () => {
+  const attributes = ["monitor", "window"];
+  const seats = [{ id: "A1" }, { id: "A2", attributes }, { id: "A3", attributes }];
+  const state = open({ ...AFTERNOON, desk: "hq/A2" }, { seats, habits: { usualSeatId: "A1" } });
+  load(state, { taken: [booking("A2", 14, 16)] });
+  assert.equal(shown(state), "choice A3 14-16 other-desk");
+  load(state, { taken: [booking("A2", 14, 16), booking("A3", 14, 16)] });
+  assert.equal(shown(state), "choice A1 14-16 other-desk");
+});

@@ -11,6 +11,10 @@ export function deviceSeed() {
   return Number(localStorage[SEED]);
 }
 
+/** Return the test of whether a seat has all the features of `model`. */
+export const hasFeaturesOf = (model) => (seat) =>
+  model.attributes.every((attribute) => seat.attributes.includes(attribute));
+
 /** Return the tests that a good desk passes, the most important first. `model` is the desk to resemble, if any. */
 function virtues(space, model) {
   const paidZones = space.zone_rules.filter((rule) => rule.passes_required).map((rule) => rule.zone);
@@ -23,7 +27,8 @@ function virtues(space, model) {
     (seat) => costsNoExtra(seat) || !costsNoExtra(model),
     (seat) => isNoBooth(seat) === isNoBooth(model),
     (seat) => sparesAccessible(seat) === sparesAccessible(model),
-    (seat) => model.attributes.every((attribute) => seat.attributes.includes(attribute)),
+    hasFeaturesOf(model),
+    ...model.attributes.map((attribute) => (seat) => seat.attributes.includes(attribute)),
     (seat) => seat.floor === model.floor,
     (seat) => seat.zone === model.zone,
   ];

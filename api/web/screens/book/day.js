@@ -67,10 +67,11 @@ export class Day {
     const slot = this.slots[column];
     const isFree = new Set(free);
     const mine = own.filter((each) => overlaps(each, slot));
-    for (const [row, { seat, states }] of this.rows.entries()) {
+    for (const [row, { seat, states, fixed }] of this.rows.entries()) {
       if (isFree.has(seat.id)) states[column] = "free";
       else if (mine.some((each) => each.seat_id === seat.id)) states[column] = "mine";
       else if (this.isOut(row, slot)) states[column] = "closed";
+      else if (fixed && states[column + 1] === "mine") states[column] = "mine";
       else states[column] = states[column + 1] === "reserved" ? "reserved" : "taken";
     }
     this.running = column;

@@ -112,6 +112,7 @@ export class DayFeed {
     this.readAt = clusterNow();
     setShownData(this, this.readAt);
     const isFirst = !state.day;
+    state.waitlistEntries = own.waiting;
     state.setDay(day, own.bookings);
     state.annotate("waiting", own.waiting, () => true);
     for (const event of missed) this.onEvent(event);

@@ -4,7 +4,7 @@
 // user's choice, and a note names each difference. bar_parts.js puts the notes into words.
 
 import { dateOf, overlaps } from "../../lib/iso_dates.js";
-import { bestDesk } from "./best_desk.js";
+import { bestDesk, hasFeaturesOf } from "./best_desk.js";
 
 /**
  * @typedef {import("./day.js").Day} Day
@@ -45,7 +45,7 @@ import { bestDesk } from "./best_desk.js";
  * @typedef {{ booking: Booking, place: Place }} Move
  * @typedef {{ notes: Note[], isRefused: boolean, move?: Move }} Verdict
  * @typedef {Verdict & { mode: "choice", cells: Cells, place: Place }} DeskOffer
- * @typedef {Verdict & { mode: "full", hours: Hours, otherHours: Hours[], isFolded?: boolean }} FullOffer
+ * @typedef {Verdict & { mode: "full", hours: Hours, otherHours: Hours[], isFolded?: boolean, waits?: Booking[] }} FullOffer
  * @typedef {{ mode: "own", own: OwnSeat, notes: Note[], isOpened?: boolean }} OwnOffer
  */
 
@@ -138,8 +138,12 @@ export function bestRow({ bookings, day, deskRows, habits, hours, seed }, wanted
       .filter((place) => place.space_id === day.space.id && deskRows.includes(day.rowOf.get(place.seat_id)))
       .map((place) => place.seat_id);
   const { favourites = [], usualSeatId, weekSeatId } = habits;
-  const ids = [...wantedIds, ...desksHere(favourites), usualSeatId, ...desksHere(bookings), weekSeatId];
+  const habitIds = [...desksHere(favourites), usualSeatId, ...desksHere(bookings), weekSeatId];
   const seats = (allowed.length ? allowed : vacant).map((row) => day.rows[row].seat);
+  // In place of a wanted desk, a habitual one must not win over desks that have the wanted desk's features.
+  const wanted = day.space.seats.find(({ id }) => id === wantedIds.find(Boolean));
+  const similarIds = wanted ? seats.filter(hasFeaturesOf(wanted)).map(({ id }) => id) : [];
+  const ids = [...wantedIds, ...habitIds.filter((id) => !similarIds.length || similarIds.includes(id))];
   return day.rowOf.get(bestDesk(day.space, seats, ids, seed)?.id);
 }
 

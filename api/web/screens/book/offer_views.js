@@ -4,6 +4,7 @@ import { memberParts } from "../../lib/bundles.js";
 import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
+import { user } from "../../lib/session.js";
 import { dateOf, hoursName } from "../../lib/time.js";
 import { busy, button, spinner } from "../../lib/ui.js";
 import { costLine, waitlistCostText } from "../passes/cost.js";
@@ -124,6 +125,8 @@ export function fullView(offer, context) {
     button(hoursName(day.slots[hours.first].starts_at, day.slots[hours.last].ends_at), () =>
       state.choose(hours),
     );
+  const waits = (offer.waits ?? []).filter((entry) => entry.user_id === (state.whomLater || user()?.id));
+  const waitTexts = waits.map((entry) => translate("book.waits-for", { what: whatOf(state, entry, true) }));
   const nodes = [
     heading,
     closeButton(context),
@@ -131,9 +134,10 @@ export function fullView(offer, context) {
     offer.move && memberParts.moveOffer(offer.move, context),
     el("div", { class: "book-options" }, captioned("book.free-here", offer.otherHours.map(hoursButton))),
     spaceButtons(context),
-    !offer.isRefused && waitButtons(context),
+    waitTexts.map((text) => noteLine(text)),
+    !offer.isRefused && waitButtons(context, waits),
   ];
-  return { nodes, spoken };
+  return { nodes, spoken: [spoken, ...waitTexts].join(" ") };
 }
 
 /**
@@ -157,17 +161,22 @@ function spaceButtons({ member, stage, state }) {
 }
 
 /**
- * Build the buttons that join the waitlist, and their cost.
+ * Build the buttons that join the waitlist, and their cost. A button that one of the entries `waits` covers is left out.
  * @param {Context} context
+ * @param {any[]} waits
  */
-function waitButtons(context) {
+function waitButtons(context, waits) {
   const { actions, stage, state } = context;
   const { choice, day, space, time } = state;
   // Skip the slot in progress, because the waitlist rejects slots that have started.
   const later = time.here
     ? { ...time, starts_at: day.slots[day.running].ends_at, slots: time.slots - 1 }
     : time;
-  if (later.slots === 0) return null;
+  const covering = waits.filter(
+    (entry) => entry.starts_at <= later.starts_at && later.ends_at <= entry.ends_at,
+  );
+  const isForAnyDesk = (entry) => !entry.seat_id && !entry.attributes.length && !entry.fields.length;
+  if (later.slots === 0 || covering.some(isForAnyDesk)) return null;
   /** @param {string | null} seatId */
   const wait = (seatId) => actions.join({ ...later, seat_id: seatId, having: stage.filters.having() });
   const pickedId = choice.seatIn(space);
@@ -178,6 +187,7 @@ function waitButtons(context) {
     { class: "book-options" },
     ownerChoice(context),
     Boolean(pickedId) &&
+      !covering.some((entry) => entry.seat_id === pickedId) &&
       button(translate("book.wait-seat"), () => wait(pickedId), "quiet", { data: { writes: pickedId } }),
     button(translate(what ? "book.wait-with" : "book.wait-any", { what }), () => wait(null), "quiet", {
       "data-writes": true,

@@ -3,7 +3,7 @@
 // The screen's parts read its getters and call its methods. A method records a tap, a response or an event, derives the
 // offer again (offer.js), and notifies the listeners, which draw.
 
-import { dateOf } from "../../lib/iso_dates.js";
+import { dateOf, overlaps } from "../../lib/iso_dates.js";
 import { Listeners } from "../../lib/listeners.js";
 import { annotate, lengthOf } from "./day.js";
 import { bestRow, isDesk, offerFor, openingHours, ownSeats } from "./offer.js";
@@ -49,6 +49,8 @@ export class BookState {
   #repeat = "";
   #pickedSlots = 1;
   #tapCount = 0;
+  /** @type {Booking[]} The entries that wait in this space. */
+  waitlistEntries = [];
   #offeredId = "";
   #lostId = "";
   #isFolded = false;
@@ -529,7 +531,9 @@ export class BookState {
     const own = cell && ownSeats(day, this.bookings, cell).find(({ row }) => row === cell.row);
     if (own) return { mode: "own", own, notes: [], isOpened: true };
     const offer = offerFor(this.#situation());
-    return offer.mode === "full" ? { ...offer, isFolded: this.#isFolded } : offer;
+    if (offer.mode !== "full") return offer;
+    const waits = this.waitlistEntries.filter((entry) => overlaps(entry, this.time));
+    return { ...offer, waits, isFolded: this.#isFolded };
   }
 
   /** @returns {Situation} */

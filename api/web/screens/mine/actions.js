@@ -5,7 +5,8 @@ import { ask, confirmDialog, stillWanted } from "../../lib/dialog.js";
 import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath, seriesPath, waitlistPath } from "../../lib/requests.js";
-import { Dismissed } from "../../lib/session.js";
+import { Dismissed, user } from "../../lib/session.js";
+import { isLive } from "../../lib/spaces.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { sendBooking } from "../outcome/index.js";
@@ -217,7 +218,25 @@ export async function undoSeries(...ids) {
   return cancelled;
 }
 
-export async function leaveWaitlist({ id }) {
-  await api.post(waitlistPath(id, "leave"), {});
-  toast(translate("book.left"));
+/** Leave a waitlist. If the entry has become a booking meanwhile, the booking stays, and the toast says so. */
+export async function leaveWaitlist(entry) {
+  await api.post(waitlistPath(entry.id, "leave"), {});
+  const booking = await bookingFrom(entry).catch(() => null);
+  if (booking) toast(translate("book.left-booked", { what: briefName(booking) }), { kind: "warn" });
+  else toast(translate("book.left"));
+}
+
+/** Resolve with the live booking that has fulfilled a waitlist entry, if any. */
+async function bookingFrom(entry) {
+  const { space_id, user_id, starts_at: start } = entry;
+  const whose = user_id === user()?.id ? { role: "owner" } : { user_id };
+  const { items } = await api.get("/api/v1/bookings", {
+    space_id,
+    from: dateOf(start),
+    to: dateOf(start),
+    ...whose,
+  });
+  return items
+    .filter((booking) => isLive(booking) && Date.parse(booking.created_at) >= Date.parse(entry.created_at))
+    .find((booking) => booking.starts_at === start && booking.seat_id === (entry.seat_id ?? booking.seat_id));
 }

@@ -49,5 +49,5 @@ export function placeName(
 ) {
   const zone = spaceOf(spaceId)?.timezone || "UTC";
   const [begin, end] = [from, to].map((each) => inZone(each, zone));
-  return `${seatId ? seatName(spaceId, seatId) : label}, ${dayName(begin, dayStyle)}, ${spanName(begin, end, zone)}`;
+  return `${seatId ? seatName(spaceId, seatId) : label || translate("mine.anySeat")}, ${dayName(begin, dayStyle)}, ${spanName(begin, end, zone)}`;
 }

@@ -3,11 +3,12 @@
 import { el, findAll } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
-import { amountText, isPerDate, shortageText } from "../../lib/pass_amounts.js";
+import { amountText, isPerDate, renewalDay, shortageText } from "../../lib/pass_amounts.js";
 import { deskPolicy, policyOf } from "../../lib/policies.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
+import { dateOf } from "../../lib/time.js";
 import { contactText } from "../../lib/ui.js";
 
 /** The function that refetches a cost line, by the line's element. */
@@ -27,12 +28,26 @@ export const requiresPasses = (space) =>
 export const hasMonthlyLimit = (space) =>
   Boolean(deskPolicy(space, user()).monthly_minutes || space.room_policy?.monthly_minutes);
 
-function costText(cost, repeats) {
+/** Say what a move between a plan's months leaves, which does not follow from its cost. */
+function movedText({ unit, amount, balance_after: balance, left_after: left }, date) {
+  const change = ["passes.move.refund", "passes.move.covered", "passes.move.paid"][Math.sign(amount) + 1];
+  return [
+    translate(change, { amount: amountText(amount, unit) }),
+    translate("passes.move.balance", { amount: amountText(balance, unit) }),
+    left !== balance &&
+      translate("passes.move.left", { amount: amountText(left, unit), date: renewalDay(date) }),
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+function costText(cost, place, repeats) {
   const { unit, amount, affordable, expired } = cost;
   if (!unit) return translate("passes.cost.free");
   const values = { amount: amountText(amount, unit), balance: amountText(cost.left ?? cost.balance, unit) };
   if (!affordable) return translate("passes.cost.short", values) + shortageText(cost);
   if (expired) return translate("passes.refund.expired", { amount: amountText(expired, unit) });
+  if ("balance_after" in cost && !repeats) return movedText(cost, dateOf(place.starts_at));
   if (amount < 0) return translate("passes.cost.refund", values);
   if (repeats && (amount || isPerDate(unit)))
     return translate(isPerDate(unit) ? "passes.cost.eachDay" : "passes.cost.each", values);
@@ -74,7 +89,7 @@ export function costLine(
     const cost = place.seat_id && (await costOf(spaceId, place));
     if (mine !== latest) return;
     node.ariaBusy = null;
-    node.textContent = cost ? prefix + costText(cost, repeats) : "\u00a0";
+    node.textContent = cost ? prefix + costText(cost, place, repeats) : "\u00a0";
     if (cost && !cost.affordable && !place.user_id) node.append(contactText(space));
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);
     onCost(cost, place);

@@ -5,7 +5,7 @@ import { api } from "../../lib/requests.js";
 import { toast } from "../../lib/ui.js";
 
 /** Resolve with whether the cluster is known to have no mail server. A failed request must not stop the user's action. */
-const lacksMail = () =>
+export const lacksMail = () =>
   api.get("/api/v1/me/notifications").then(
     ({ available }) => !available,
     () => false,
