@@ -2,6 +2,7 @@
 
 import { card } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
+import { editSender } from "../../lib/edits.js";
 import { allPages } from "../../lib/pages.js";
 import { dateInput } from "../../lib/pickers.js";
 import { adminPath, api, bookingPath } from "../../lib/requests.js";
@@ -43,7 +44,10 @@ export function membershipCard(who, redraw) {
       title: `${nameOf(who)} · ${t("column.last_day")}`,
       content: [field(t("column.last_day"), day), el("p", { text: t("leaver.hint") })],
       send: t("save"),
-      work: () => save(day.value).then(() => true),
+      work: editSender(
+        () => ({ lastDay: day.value }),
+        ({ lastDay }) => save(lastDay),
+      ),
     });
     await redraw();
   };
