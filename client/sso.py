@@ -163,14 +163,19 @@ class SingleSignOn(BaseClient):
         await self.send_no_content("PUT", f"{_ADMIN}/break-glass", {"logins": list(logins)}, key=key)
 
     async def approve_applicant(
-        self, applicant_id: str, login: str | None = None, *, existing: bool = False, key: str | None = None
+        self,
+        applicant_id: str,
+        login: str | None = None,
+        *,
+        existing: bool | None = None,
+        key: str | None = None,
     ) -> None:
         """Approve a single sign-on applicant: create an account with `login`, or link the `existing` account.
 
-        Without `login`, open the unused imported account that has the applicant's address. Raises Refused: "login-taken",
-        "identity-taken".
+        Without `login`, link the preselected account, or the unused imported one that has the applicant's address. With `login`,
+        `existing` is needed if an account was found for the applicant. Raises Refused: "login-taken", "identity-taken".
         """
-        body: dict[str, object] = {"existing": existing}
+        body: dict[str, object] = {} if existing is None else {"existing": existing}
         if login is not None:
             body["login"] = login
         await self.send_no_content(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Annotated, Literal
 
 from aiohttp import web
@@ -10,7 +9,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import error_of, execute_resolved, submit
 from deskraft.api.auth.login_names import login_key_of
-from deskraft.api.auth.person_lookup import person_named
+from deskraft.api.auth.person_lookup import MayKnow, known_to, person_named
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.problems import ApiError
@@ -19,12 +18,12 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.hidden_zones import is_hidden
-from deskraft.api.core.views.people import is_listed, person_view, shown_to
-from deskraft.api.core.views.serializers import is_retired, staff_of
+from deskraft.api.core.views.people import person_view, shown_to
+from deskraft.api.core.views.serializers import is_retired
+from deskraft.node.contacts import Contacts
 from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, SetFavourites, ShowTo
 from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.accounts.registration.rules import check_registration
-from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.limits import MAX_ADDRESS_CHARS, MAX_COLLEAGUES, MAX_DEPUTIES, MAX_FAVOURITES
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import (
@@ -133,7 +132,12 @@ def deputies_of(state: State, user_id: str) -> list[PersonView]:
     """Return the deputies who may book for the user."""
     preferences = state.accounts.choices.get(user_id)
     deputies = () if preferences is None else preferences.deputies
-    return [_person(state, deputy_id) for deputy_id in deputies if deputy_id not in state.accounts.erasing]
+    contacts = Contacts(state, user_id)
+    return [
+        person_view(state.accounts.users[deputy_id], is_known=contacts.knows(deputy_id))
+        for deputy_id in deputies
+        if deputy_id not in state.accounts.erasing
+    ]
 
 
 def _person(state: State, user_id: str) -> PersonView:
@@ -152,8 +156,7 @@ async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Respo
     """Replaces the caller's deputies. Each is named by a whole login, email address or full name.
 
     Except by login while registration is open, the caller can add only users who are already visible to them: users in the directory, and
-    users who share their location with the caller, follow the caller, or have named the caller as a deputy. Any other login
-    gets the same response as an unknown login.
+    the contacts that `GET /api/v1/invitees` finds. Any other login gets the same response as an unknown login.
     """
     try:
         return await _name_people(context, body, SetDeputies)
@@ -217,11 +220,12 @@ async def _name_people(
         ids = []
         choices = state.accounts.choices.get(own_id)
         listed = () if choices is None else choices.colleagues if command is Follow else choices.deputies
+        may_name = _may_name(state, own_id, command)
         for number, text in enumerate(body.logins):
             # The login of a person who is already on the list keeps its meaning, whoever else has it as an address.
             user = state.user_by_login_key(login_key_of(text))
             if user is None or user.id not in listed:
-                user = person_named(state, text, partial(_may_name, state, own_id, command))
+                user = person_named(state, text, may_name)
             if user is None:
                 return None
             if user.id == own_id or user.id in ids:
@@ -236,29 +240,14 @@ async def _name_people(
     return empty_response(outcome.index)
 
 
-def _may_name(
-    state: State, own_id: str, command: type[SetDeputies | Follow], user: User, by_login: bool
-) -> bool:
-    """Return whether the response may reveal to the caller that this user exists."""
-    user_id, accounts = user.id, state.accounts
-    preferences = accounts.choices.get(own_id)
-    if user_id == own_id or is_shown(state, user_id, own_id):
-        return True
-    if preferences is not None and user_id in preferences.colleagues:
-        return True
-    if command is Follow:
-        return False
-    caller = accounts.users.get(own_id)
-    return (
-        # Open registration already reveals which logins exist.
-        (by_login and check_registration(state, b"") is None)
-        or (caller is not None and caller.role == "admin")
-        or bool(staff_of(state, own_id))
-        or is_listed(state, user_id)
-        or (preferences is not None and user_id in preferences.deputies)
-        or user_id in accounts.represents.get(own_id, ())
-        or user_id in accounts.followers.get(own_id, ())
-    )
+def _may_name(state: State, own_id: str, command: type[SetDeputies | Follow]) -> MayKnow:
+    """Return the test of whether the response may reveal to the caller that a user exists."""
+    caller = state.accounts.users.get(own_id)
+    if command is SetDeputies and caller is not None:
+        return known_to(state, caller)
+    choices = state.accounts.choices.get(own_id)
+    named_ids = (own_id, *(choices.colleagues if choices else ()))
+    return lambda user, _by_login: user.id in named_ids or is_shown(state, user.id, own_id)
 
 
 @ROUTES.get("/api/v1/me/visibility", "Get who sees where I sit", {200: VisibilityView})

@@ -9,7 +9,8 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
-from deskraft.api.core.views.people import directory_of, has_opted_out
+from deskraft.api.core.views.people import directory_of
+from deskraft.node.contacts import has_opted_out
 from deskraft.statemachine.accounts.choices.model import SetListed
 from deskraft.wire.bookings import ListingView
 

@@ -6,9 +6,10 @@ import asyncio
 from typing import Annotated
 
 from aiohttp import web
-from msgspec import UNSET, Meta, UnsetType, convert
+from msgspec import Meta, convert
 from msgspec.structs import asdict
 
+from deskraft.api.accounts.sso.applicants import applicant_view, chosen_account
 from deskraft.api.accounts.sso.login import PATH
 from deskraft.api.accounts.sso.redirects import public_url
 from deskraft.api.accounts.sso.relying_party import (
@@ -22,7 +23,6 @@ from deskraft.api.auth.handlers import error_of, execute_resolved, path_id_or_em
 from deskraft.api.auth.login_names import canonical_login, login_key_of
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
@@ -31,9 +31,7 @@ from deskraft.node.config import oidc
 from deskraft.node.config.oidc_presets import DEFAULT_SCOPES, PRESETS
 from deskraft.node.config.sealing import seal, unseal
 from deskraft.node.delivery.mail.address_confirmation import is_address
-from deskraft.statemachine.accounts.addresses import has_left, opens_by_address
-from deskraft.statemachine.accounts.sso.model import AnswerApplicant, Applicant, UnlinkIdentity
-from deskraft.statemachine.accounts.sso.rules import claimed_account
+from deskraft.statemachine.accounts.sso.model import AnswerApplicant, UnlinkIdentity
 from deskraft.statemachine.accounts.sso_settings.model import (
     FirstLogIn,
     Provider,
@@ -45,8 +43,6 @@ from deskraft.statemachine.limits import MAX_BREAK_GLASS, MAX_GROUPS, MAX_MAIL_D
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from deskraft.wire.sso import (
-    ApplicantView,
-    ClaimedAccountView,
     PresetView,
     ProviderView,
     SavedProviderView,
@@ -119,12 +115,18 @@ class AdmitBody(Body, frozen=True, omit_defaults=True):
     """The account to create or link for an approved single sign-on applicant."""
 
     login: Annotated[
-        Text | UnsetType,
-        Meta(description="Omit it to open the unused imported account that has the applicant's address."),
-    ] = UNSET
+        Text | None,
+        Meta(
+            description="Omit it to link the preselected account, or the unused imported one that has the address."
+        ),
+    ] = None
     existing: Annotated[
-        bool, Meta(description="Link the existing account with this login, instead of creating one.")
-    ] = False
+        bool | None,
+        Meta(
+            description="True links the existing account with this login, and false creates one. "
+            "It is needed with `login` if an `account` was found for the applicant."
+        ),
+    ] = None
 
 
 ROUTES = Routes()
@@ -133,20 +135,7 @@ ROUTES = Routes()
 @ROUTES.get("/api/v1/admin/sso", "Get the single sign-on settings", {200: SsoView}, problems=("forbidden",))
 async def show(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    applicants = [
-        ApplicantView(
-            applicant.id,
-            provider,
-            subject,
-            applicant.claims.login,
-            applicant.claims.address or None,
-            instant_of_ms(applicant.at_ms),
-            applicant.claims.display_name,
-            list(applicant.claims.unverified_addresses),
-            _claimed_view(state, applicant),
-        )
-        for (provider, subject), applicant in state.sso.applicants.items()
-    ]
+    applicants = [applicant_view(state, applicant) for applicant in state.sso.applicants.values()]
     break_glass_logins = [
         state.accounts.users[user_id].login
         for user_id in state.sso.break_glass
@@ -155,18 +144,6 @@ async def show(context: RequestContext, _: None) -> web.Response:
     providers = [_view(context, identity_provider) for identity_provider in state.sso.providers.values()]
     presets = [convert({"id": name, **preset._asdict()}, PresetView) for name, preset in PRESETS.items()]
     return json_response(SsoView(providers, break_glass_logins, applicants, presets), context.index)
-
-
-def _claimed_view(state: State, applicant: Applicant) -> ClaimedAccountView | None:
-    if (user := claimed_account(state, applicant.claims)) is None:
-        return None
-    if has_left(state, user.id):
-        status = "left"
-    elif opens_by_address(state, user.id):
-        status = "unused"
-    else:
-        status = "in-use"
-    return ClaimedAccountView(user.login, user.display_name, status)
 
 
 @ROUTES.put(
@@ -332,27 +309,13 @@ async def approve(context: RequestContext, body: AdmitBody) -> web.Response:
     await require_admin(context)
 
     def build_command(state: State) -> AnswerApplicant:
-        login = _imported_login(state, applicant_id) if body.login is UNSET else body.login
-        existing = body.existing or body.login is UNSET
-        user = person_named(state, login) if existing else None
-        if user is not None:
-            login = user.login
+        login, existing = chosen_account(state, applicant_id, body.login, body.existing)
         return AnswerApplicant(applicant_id, True, *canonical_login(login), existing)
 
     outcome = await execute_resolved(context, body, build_command, "user-not-found")
     if not outcome.ok:
         raise error_of(context, outcome)
     return empty_response(outcome.index)
-
-
-def _imported_login(state: State, applicant_id: str) -> str:
-    """Return the login of the unused imported account that has the applicant's address. Raises `ApiError`."""
-    applicant = next((entry for entry in state.sso.applicants.values() if entry.id == applicant_id), None)
-    account = None if applicant is None else _claimed_view(state, applicant)
-    if account is None or account.status != "unused":
-        reason = "is needed unless this applicant waits and an unused imported account has the address"
-        raise ApiError("invalid-body", errors=[("/login", reason)])
-    return account.login
 
 
 @ROUTES.delete(

@@ -7,17 +7,14 @@ from itertools import islice
 
 from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.views.people import is_listed, tidy_name
-from deskraft.api.core.views.serializers import staff_of
+from deskraft.api.core.views.people import tidy_name
+from deskraft.node.contacts import Contacts
 from deskraft.statemachine.accounts.addresses import has_left
-from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.accounts.registration.rules import check_registration
 from deskraft.statemachine.accounts.store import name_key
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.state import State
 
-# How many of a user's recent bookings are scanned for people whom the user has met.
-MAX_RECENT_BOOKINGS = 200
 MAX_NAMESAKES = 1_000  # How many accounts with one full name are examined.
 
 MayKnow = Callable[[User, bool], bool]
@@ -60,26 +57,7 @@ def person_named(state: State, text: str, may_know: MayKnow = everybody) -> User
 
 def known_to(state: State, reader: User) -> MayKnow:
     """Return the test of whom the reader may find: the directory and the reader's contacts, or everybody for staff."""
-    if reader.role == "admin" or staff_of(state, reader.id):
-        return everybody
+    contacts = Contacts(state, reader.id, has_role=reader.role == "admin")
     # Open registration already reveals which logins exist, but not their addresses or names.
-    contact_ids, is_open = _contacts(state, reader.id), check_registration(state, b"") is None
-    return lambda user, by_login: (
-        (by_login and is_open)
-        or user.id in contact_ids
-        or is_listed(state, user.id)
-        or is_shown(state, user.id, reader.id)
-    )
-
-
-def _contacts(state: State, user_id: str) -> set[str]:
-    accounts, meetings = state.accounts, state.meetings
-    choices = accounts.choices.get(user_id)
-    contact_ids = {user_id, *accounts.represents.get(user_id, ()), *accounts.followers.get(user_id, ())}
-    contact_ids.update(() if choices is None else (*choices.deputies, *choices.colleagues))
-    attended = sorted(meetings.by_member.get(user_id, ()))[-MAX_RECENT_BOOKINGS:]
-    for booking_id in (*attended, *state.user_bookings(user_id)[-MAX_RECENT_BOOKINGS:]):
-        if (meeting := meetings.by_booking.get(booking_id)) is not None:
-            contact_ids.update(attendee.user_id for attendee in meeting.attendees)
-            contact_ids.add(state.bookings.by_id[booking_id].user_id)
-    return contact_ids
+    is_open = check_registration(state, b"") is None
+    return lambda user, by_login: (by_login and is_open) or contacts.knows(user.id)

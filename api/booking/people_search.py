@@ -76,7 +76,8 @@ async def matching_people(context: RequestContext, state: State, may_find: MayKn
                 (best if all(f" {word}" in text for word in words) else others).append(user)
         if len(best) >= MAX_MATCHES:
             break
-    return PeopleView([person_view(user) for user in (best + others)[:MAX_MATCHES]])
+    matches = (best + others)[:MAX_MATCHES]
+    return PeopleView([person_view(user, is_known=may_find(user, False)) for user in matches])
 
 
 def _can_be_offered(state: State, user: User) -> bool:

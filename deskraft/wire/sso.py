@@ -112,18 +112,22 @@ class SsoTestView(Struct, frozen=True):
 
 
 class ClaimedAccountView(Struct, frozen=True):
-    """The existing account that has an applicant's email address.
+    """The existing account that has an applicant's email address or, with the status `same-login`, only the login.
 
     `unused` means imported and never used: approving without a `login` opens such an account. `left` means blocked or deactivated.
     """
 
     login: str
     display_name: str
-    status: Annotated[str, known("unused", "in-use", "left")]
+    status: Annotated[str, known("unused", "in-use", "left", "same-login")]
 
 
 class ApplicantView(Struct, frozen=True):
-    """A person whose first log-in awaits approval. `login` comes from an unverified claim; `address` is verified by the provider."""
+    """A person whose first log-in awaits approval. `login` comes from an unverified claim; `address` is verified by the provider.
+
+    `preselected` is `link` if the `account` is proved to be this member's, and `create` if no account was found. Otherwise it is
+    null, and the administrator must choose.
+    """
 
     id: str
     provider: str
@@ -134,6 +138,7 @@ class ApplicantView(Struct, frozen=True):
     display_name: str = ""
     unverified_addresses: list[str] = []
     account: ClaimedAccountView | None = None
+    preselected: Annotated[str, known("link", "create")] | None = None
 
 
 class SsoView(Struct, frozen=True):

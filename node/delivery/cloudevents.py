@@ -27,7 +27,7 @@ from typing import Any
 from msgspec import Struct
 
 from deskraft.statemachine.accounts.audit.model import ActNoted
-from deskraft.statemachine.accounts.choices.model import ChoicesChanged
+from deskraft.statemachine.accounts.choices.model import ChoicesChanged, VisibilityNarrowed
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing
 from deskraft.statemachine.accounts.departures.model import LastDaySet, LeaversBlocked
 from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorChecked, FactorsChanged
@@ -679,6 +679,14 @@ def _last_day_set(event: LastDaySet) -> PublicEvent:
     return public_event
 
 
+def _visibility_narrowed(event: VisibilityNarrowed) -> PublicEvent:
+    name, users = "deskraft.user.visibility-narrowed", _owners(event.user_id)
+    data = {"user_id": event.user_id}
+    return PublicEvent(
+        name, f"users/{event.user_id}", event.at_ms, data, users, public=Seen(name, "users", {})
+    )
+
+
 def _address_confirmed(event: AddressConfirmed) -> PublicEvent:
     return _user_event("address-confirmed", event)
 
@@ -737,6 +745,7 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     StaffChanged: lambda event: _user_event("staff-changed", event, "staff_of", "by_user_id"),
     GroupsChanged: lambda event: _user_event("groups-changed", event, "groups", "by_user_id"),
     LimitsChanged: lambda event: _user_event("limits-changed", event, "by_user_id"),
+    VisibilityNarrowed: _visibility_narrowed,
     ChoicesChanged: lambda event: _user_event("choices-changed", event),
     GroupSet: _group_set,
     Invited: _invited,

@@ -37,7 +37,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.assignments import assignment_view
-from deskraft.api.core.views.people import has_opted_out, shown_to
+from deskraft.api.core.views.people import shown_to
 from deskraft.api.core.views.serializers import (
     booking_view,
     group_names,
@@ -48,6 +48,7 @@ from deskraft.api.core.views.serializers import (
 from deskraft.api.delivery.calendars.routes import feeds_of
 from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view
+from deskraft.node.contacts import has_opted_out
 from deskraft.node.replica import Replica
 from deskraft.statemachine.accounts.addresses import has_joined
 from deskraft.statemachine.accounts.departures.desks import holds_desks

@@ -167,7 +167,7 @@ def _one_per_mailbox(
 ) -> list[Invitee]:
     """Replace each guest's address by its account, if the caller may know of the account.
 
-    No person is listed twice. A guest who is already on the list stays a guest, so that the guest is not sent
+    No such person is listed twice. A guest who is already on the list stays a guest, so that the guest is not sent
     a cancellation and a second invitation.
     """
     state = context.services.replica.state
@@ -179,7 +179,6 @@ def _one_per_mailbox(
         return invitees
     may_know = known_to(state, caller)
     by_login = False  # The owners were found by address.
-    member_ids = {organiser_id, *(invitee.user_id for invitee in invitees)}
     meetings = filter(None, map(state.meetings.by_booking.get, booking_ids))
     listed = {
         identity_of(attendee)
@@ -190,7 +189,7 @@ def _one_per_mailbox(
     people: dict[str | Invitee, Invitee] = {}
     for invitee in invitees:
         owner = owners.get(invitee)
-        if owner is None or not (owner.id in member_ids or may_know(owner, by_login)):
+        if owner is None or not (owner.id == organiser_id or may_know(owner, by_login)):
             person = invitee.user_id or invitee
             entry = invitee
         else:

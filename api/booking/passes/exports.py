@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from deskraft.api.booking.passes.ledger_dates import LedgerDates
-from deskraft.api.booking.passes.views import balance_view, line_view
+from deskraft.api.booking.passes.views import balance_view, line_for, line_view
 from deskraft.api.core.local_time import optional_date
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.passes.model import PassAccount
 from deskraft.statemachine.state import State
 from deskraft.wire.passes import BalanceView
@@ -55,10 +56,11 @@ def _plan_cells(view: BalanceView) -> Cells:
     return view.plan.amount, view.plan.renews_on, view.plan.pays_for, left
 
 
-def ledger_rows(state: State, numbers: Iterable[int]) -> Iterator[Cells]:
+def ledger_rows(state: State, numbers: Iterable[int], reader: User) -> Iterator[Cells]:
     """Yield a row for each of these ledger lines that is still stored."""
     dates = LedgerDates(state)
-    for line in filter(None, map(state.passes.ledger.get, numbers)):
+    for stored in filter(None, map(state.passes.ledger.get, numbers)):
+        line = line_for(state, reader, stored)
         view = line_view(state, line)
         login, by = (person.login if person else "" for person in (view.user, view.by))
         yield (

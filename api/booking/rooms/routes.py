@@ -101,9 +101,12 @@ async def decline(context: RequestContext, body: DeclineBody) -> web.Response:
 async def find_invitees(context: RequestContext, _: None) -> web.Response:
     """Returns at most ten users. With `directory: everyone`, the search covers every user who has not opted out.
 
-    It always covers the caller's contacts: users who share their location with the caller, deputies in either direction,
-    followers, and people from the caller's meetings. An exact login matches any user only if registration is open, since
-    registration already reveals which logins exist. A whole email address finds its owner among these users. Staff can find all users.
+    It always covers the caller's contacts: users who share their location with the caller, follow the caller, made the
+    caller their deputy or invited the caller, and the other contacts whom such an organiser invited. A whole email address
+    finds its owner among these users. Staff can find all users.
+
+    While registration is open, which already reveals the logins, an exact login matches any user. The full name is then omitted,
+    also after the caller has invited that user or named them as a deputy.
     """
     identity = context.identity()
     state = await context.read_state()

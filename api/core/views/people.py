@@ -48,9 +48,9 @@ def display_name_of(text: str | None) -> str:
     return name
 
 
-def person_view(user: User) -> PersonView:
-    """Return the view of a user that other users see."""
-    return PersonView(user.id, user.login, display_name=user.display_name or None)
+def person_view(user: User, *, is_known: bool = True) -> PersonView:
+    """Return the view of a user that other users see. A reader to whom the user is not known gets only the login."""
+    return PersonView(user.id, user.login, display_name=user.display_name or None if is_known else None)
 
 
 def search_key(text: str) -> str:
@@ -69,17 +69,6 @@ def searched_text(user: User) -> str:
 def directory_of(state: State) -> str:
     """Return the cluster's `directory` setting: "everyone" or "known"."""
     return "everyone" if state.registration.rule.lists_everyone else "known"
-
-
-def has_opted_out(state: State, user_id: str) -> bool:
-    """Return whether the user has opted out of the directory."""
-    choices = state.accounts.choices.get(user_id)
-    return choices is not None and choices.unlisted
-
-
-def is_listed(state: State, user_id: str) -> bool:
-    """Return whether every member can find this user by name."""
-    return state.registration.rule.lists_everyone and not has_opted_out(state, user_id)
 
 
 def shown_to(state: State, user_id: str) -> str:

@@ -11,6 +11,9 @@ from msgspec import Struct
 from deskraft.api.core.views.hidden_zones import HiddenZones
 from deskraft.api.delivery.events.hidden_seats import without_hidden
 from deskraft.node.delivery.cloudevents import PublicEvent, cloud_event, place_text, seen_by, to_public_event
+from deskraft.node.replica import Replica
+from deskraft.statemachine.delivery.notifications.bursts import may_see_booking
+from deskraft.statemachine.delivery.notifications.model import ColleagueBooked
 from deskraft.statemachine.event_log import EventLog, EventPosition, LoggedEvent
 
 MAX_REMEMBERED_EVENTS = 4_096  # Size of one cache generation. Evicted events are encoded again when needed.
@@ -40,9 +43,10 @@ class EventFilter(Struct, frozen=True):
 class EncodedEvent:
     """An event with its feed position and its lazily encoded full and public forms."""
 
-    __slots__ = ("_cluster", "_full", "_public", "event", "place", "public_event")
+    __slots__ = ("_cluster", "_full", "_public", "_replica", "event", "place", "public_event")
 
-    def __init__(self, cluster: str, logged: LoggedEvent) -> None:
+    def __init__(self, cluster: str, replica: Replica, logged: LoggedEvent) -> None:
+        self._replica = replica
         self._cluster = cluster
         self.place: EventPosition = (logged[0], logged[1])
         self.event = logged[2]
@@ -63,6 +67,10 @@ class EncodedEvent:
         )
         if seen is None or not view.wants(public_event, seen.type):
             return b""
+        if isinstance(self.event, ColleagueBooked) and not (
+            view.administrator or may_see_booking(self._replica.state, view.user_id, self.event.booking)
+        ):
+            return b""  # The colleague has since stopped showing where they sit.
         if hidden is not None and hidden.zones and (shown := without_hidden(seen, hidden)) is not seen:
             return (
                 b"" if shown is None else _encode(cloud_event(self._cluster, self.place, public_event, shown))
@@ -84,7 +92,8 @@ class EncodedEvent:
 class EventEncoder:
     """Encodes events, and caches two generations of at most MAX_REMEMBERED_EVENTS each."""
 
-    def __init__(self, cluster: str) -> None:
+    def __init__(self, cluster: str, replica: Replica) -> None:
+        self._replica = replica
         self._cluster = cluster
         self._young: dict[EventPosition, EncodedEvent] = {}
         self._old: dict[EventPosition, EncodedEvent] = {}
@@ -125,7 +134,7 @@ class EventEncoder:
         encoded = self._old.get(place)
         # The cached entry is stale if a user erasure has replaced the event at this position.
         if encoded is None or encoded.event is not logged[2]:
-            encoded = EncodedEvent(self._cluster, logged)
+            encoded = EncodedEvent(self._cluster, self._replica, logged)
         if len(self._young) >= MAX_REMEMBERED_EVENTS:
             self._old, self._young = self._young, {}
         self._young[place] = encoded

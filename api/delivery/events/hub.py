@@ -176,7 +176,7 @@ class EventHub:
         self.limit = MAX_STREAMS
         self.limit_per_user = 0  # 0 means that MAX_STREAMS_PER_USER applies.
         self.cut_off = 0  # The total number of slow subscribers disconnected since start-up.
-        self.encoder = EventEncoder(cluster)
+        self.encoder = EventEncoder(cluster, replica)
         self._replica = replica
         self._open: dict[Stream, None] = {}
         self._by_user: dict[str, dict[Stream, None]] = {}

@@ -48,6 +48,9 @@ export const followOwn = (types, onEvent) =>
     if ([undefined, user()?.id].includes(event.data.user_id)) onEvent(event);
   });
 
+/** Call `listener` when somebody stops showing where they sit. The event does not say who. */
+export const onHiding = (listener) => follow(["deskraft.user.visibility-narrowed"], listener);
+
 /** Call `listener` when events were missed, so that it can reload its data. Returns a function that unsubscribes. */
 export const onReset = resets.add;
 

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from deskraft.node.contacts import Contacts
 from deskraft.node.delivery.localization import Language, Reader
 from deskraft.node.delivery.mail import calendars
 from deskraft.node.delivery.mail.changes import additions, in_words
@@ -361,7 +362,10 @@ def _summary(
     headcount = ""
     names = ""
     if reader_id:
-        names = ", ".join(attendee.name or _user_name(state, attendee.user_id) for attendee in attendees)
+        contacts = Contacts(state, reader_id)
+        names = ", ".join(
+            entry.name or _attendee_name(state, contacts, entry.user_id, first) for entry in attendees
+        )
     elif attendees:
         headcount = str(len(attendees) + 1)
     values = title, location, time, organiser, headcount, names
@@ -390,7 +394,8 @@ def _declined(event: AttendeeDeclined, state: State, reader: Reader) -> MailCont
         )
         dates = sorted(declined, key=lambda date: date.start_cell) or dates
     guest_name = entry.name if entry else ""
-    name = plain(_user_name(state, event.user_id) or guest_name) or texts.unnamed
+    member_name = _attendee_name(state, Contacts(state, booking.user_id), event.user_id, booking)
+    name = plain(member_name or guest_name) or texts.unnamed
     summary, facts = _summary(state, reader, dates, title_of(state, booking), booking.user_id, people=True)
     subject, opening = texts.declined
     if event.others:
@@ -402,6 +407,11 @@ def _declined(event: AttendeeDeclined, state: State, reader: Reader) -> MailCont
         facts,
         booking_id=booking.id,
     )
+
+
+def _attendee_name(state: State, contacts: Contacts, user_id: str, booking: Booking) -> str:
+    user = state.accounts.users.get(user_id)
+    return "" if user is None else contacts.name_in_meeting(user, booking.user_id)
 
 
 def _user_name(state: State, user_id: str) -> str:

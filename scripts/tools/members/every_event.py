@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit.model import ActNoted
-from deskraft.statemachine.accounts.choices.model import ChoicesChanged
+from deskraft.statemachine.accounts.choices.model import ChoicesChanged, VisibilityNarrowed
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing
 from deskraft.statemachine.accounts.departures.model import LastDaySet, LeaversBlocked
 from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorChecked, FactorsChanged
@@ -152,6 +152,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     Invited("i1", "root", AT_MS),
     LimitsChanged("ann", "root", AT_MS),
     ChoicesChanged("ann", AT_MS),
+    VisibilityNarrowed("ann", AT_MS),
     AccountLapsing("ann", AT_MS),
     AccountErased("ann", AT_MS),
     FactorsChanged("ann", "added", "ann", AT_MS),

@@ -241,7 +241,7 @@ NOT_SHARED = {
         hub.MAX_BATCH_EVENTS
         routes.MAX_LOGIN_ATTEMPTS relying_party.MAX_ANSWER_BYTES handlers.MAX_RESOLUTIONS password_strength.MAX_BYTES
         password_strength.MAX_KNOWN_WORDS password_strength.MAX_STAND_INS history.MAX_SEARCHES short_routes.MAX_SEATS_SEARCHED
-        people_search.MAX_MATCHES person_lookup.MAX_RECENT_BOOKINGS person_lookup.MAX_NAMESAKES admin.MAX_SORTED_USERS
+        people_search.MAX_MATCHES contacts.MAX_RECENT_MEETINGS person_lookup.MAX_NAMESAKES admin.MAX_SORTED_USERS
         search.MAX_OFFERED recurrence.MAX_INTERVAL recurrence.MAX_PASSED_OVER
         nearest.MAX_ALTERNATIVES nearest.MAX_LOOKUPS nearest.MAX_DECISIONS inbox.MAX_ITEMS inbox.MAX_INDEX
         changes.MAX_DAYS_GIVEN_UP suggestions.MAX_SUGGESTED team.MAX_TEAM routes.MAX_DAYS_AHEAD

@@ -29,6 +29,7 @@ from deskraft.statemachine.accounts.choices.model import (
     SetListed,
     SetLocale,
     ShowTo,
+    VisibilityNarrowed,
 )
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.limits import (
@@ -95,6 +96,8 @@ def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: 
     if command.shown_to != before.shown_to:
         detail = command.shown_to or "nobody"
         audit.record(tables, context.index, position, user_id, "visibility-changed", user_id, detail)
+        if tables.version >= gates.HIDING_ANNOUNCED and before.shown_to and command.shown_to != "everybody":
+            context.record(VisibilityNarrowed(user_id, context.now_ms))
     return outcome
 
 

@@ -1,7 +1,7 @@
 """Batches notifications for some minutes, so that a burst of colleagues' bookings or approval requests becomes one message.
 
 **Colleagues.** A follower is notified only while the colleague's seat is visible to the follower
-(`statemachine/accounts/choices/rules.py`). Visibility is checked when the event is emitted and again when it is emailed.
+(`statemachine/accounts/choices/rules.py`). Visibility is checked when the event is emitted and again when it is emailed or read.
 Bookings in a space where an administrator hides names are never announced.
 
 **Approval requests** are announced to the space's staff who subscribe to them. Requests that were decided or cancelled in the
@@ -77,6 +77,12 @@ def may_see_bookings(tables: Tables, user_id: str, colleague_id: str, space_id: 
     )
 
 
+def may_see_booking(tables: Tables, user_id: str, booking: Booking) -> bool:
+    """Return whether a user may see the seat and time of a colleague's booking now."""
+    is_visible = may_see_bookings(tables, user_id, booking.user_id, booking.space_id)
+    return is_visible and not _is_hidden(tables, user_id, booking)
+
+
 def _is_anonymous(tables: Tables, space_id: str) -> bool:
     rules = tables.spaces.rules.get(space_id)
     return rules is not None and rules.anonymous
@@ -107,9 +113,7 @@ def _notify_followers(tables: Tables, context: ApplyContext, burst: Burst) -> No
         return
     first = min(new_bookings, key=lambda each: (each.start_cell, each.id))
     for follower_id in tables.accounts.followers.get(burst.of_id, ()):
-        if may_see_bookings(tables, follower_id, burst.of_id, first.space_id) and not _is_hidden(
-            tables, follower_id, first
-        ):
+        if may_see_booking(tables, follower_id, first):
             context.record(ColleagueBooked(first, follower_id, len(new_bookings) - 1, context.now_ms))
 
 

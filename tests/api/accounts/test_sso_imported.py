@@ -108,7 +108,8 @@ async def test_leaver_and_administrator_wait_and_are_not_approved_in_one_step(no
     assert await Visitor(node).log_in() == WAITS
     assert (await applicants(node))[0]["account"]["status"] == status
     await expect_problem(await approve(node, {}), 422, "invalid-body")
-    assert (await approve(node, {"login": "new.ada"})).status == 204
+    await expect_problem(await approve(node, {"login": "new.ada"}), 422, "invalid-body")
+    assert (await approve(node, {"login": "new.ada", "existing": False})).status == 204
     assert await Visitor(node).log_in() == "ok"
 
 
@@ -125,3 +126,44 @@ async def test_administrators_get_one_email_and_one_inbox_item_for_several_appli
     (item,) = (await team.get("/api/v1/me/inbox", "bob"))["items"]
     assert (item["type"], item["data"]["waiting"]) == ("deskraft.user.applicants-waiting", 2)
     assert (await team.get("/api/v1/me/inbox"))["items"] == []
+
+
+BOB = {"email": "bob@example.org", "email_verified": True, "preferred_username": "b.berg"}
+
+
+async def test_proved_member_is_preselected_and_linked_by_default(node, idp, team):
+    await idp.configure(**TRUSTED)
+    idp.claims, visitor = idp.claims | BOB, Visitor(node)
+    assert await visitor.log_in() == WAITS
+    (waiting,) = await applicants(node)
+    assert (waiting["preselected"], waiting["account"]["login"]) == ("link", "bob")
+    await expect_problem(await approve(node, {"login": "b.berg"}), 422, "invalid-body")
+    assert (await approve(node, {})).status == 204
+    assert await visitor.log_in() == "ok" and (await visitor.me())["id"] == team.ids["bob"]
+
+
+@pytest.mark.parametrize(
+    ("settings", "claims", "actions"),
+    [
+        ({}, {}, []),
+        (TRUSTED, {"email_verified": False}, []),
+        (TRUSTED, {"email": "other@example.org", "preferred_username": "bob"}, []),
+        (TRUSTED, {}, ["promote"]),
+        (TRUSTED, {}, ["block"]),
+        (TRUSTED, {}, ["block", "unblock"]),
+    ],
+    ids=["domain", "unverified", "login", "administrator", "blocked", "returned"],
+)
+async def test_account_that_is_found_without_proof_needs_a_choice(node, idp, team, settings, claims, actions):
+    await idp.configure(**settings)
+    for action in actions:
+        assert (
+            await node.post(f"/api/v1/admin/users/{team.ids['bob']}/{action}", {}, team.tokens["admin"])
+        ).ok
+    idp.claims |= BOB | claims
+    assert await Visitor(node).log_in() == WAITS
+    (waiting,) = await applicants(node)
+    assert (waiting["preselected"], waiting["account"]["login"]) == (None, "bob")
+    for body in {}, {"login": "b.berg"}:
+        await expect_problem(await approve(node, body), 422, "invalid-body")
+    assert (await approve(node, {"login": "bob", "existing": True})).status == 204

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts.choices.model import OwnChoices, ShowTo
+from deskraft.statemachine.accounts.choices.model import OwnChoices, ShowTo, VisibilityNarrowed
 from deskraft.statemachine.accounts.registration.model import RegisterUser, RegistrationRule, SetRegistration
 from deskraft.statemachine.accounts.sso.model import Claims, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
@@ -35,3 +35,12 @@ def test_registered_imported_and_signed_on_accounts_get_the_default_visibility()
     assert choices == {
         key: OwnChoices(key, shown_to="groups", shown_by="default") for key in ("eva", "ida", "ola")
     }
+
+
+@pytest.mark.parametrize(("version", "count"), [(10, 0), (11, 2)])
+def test_narrowing_the_visibility_is_announced_from_rules_version_11(version: int, count: int) -> None:
+    world = World(version=version)
+    for shown_to in ("groups", "everybody", "groups", "", ""):
+        assert world.do(ShowTo(shown_to), session="s-ann").ok
+    events = [event for _, _, event in world.state.feed.after((0, 0), 1_000)]
+    assert sum(isinstance(event, VisibilityNarrowed) for event in events) == count

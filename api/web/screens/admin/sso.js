@@ -17,6 +17,7 @@ import {
   confirmForm,
   exactInput,
   field,
+  fieldset,
   folded,
   form,
   frame,
@@ -186,25 +187,31 @@ function applicantRow(each, act) {
   const isImported = account?.status === "unused";
   const holder =
     account &&
-    t(`sso.holder.${account.status}`, {
+    t(`sso.holder.${each.preselected === "link" ? "proved" : account.status}`, {
       name: [account.display_name, account.login].filter(Boolean).join(", "),
     });
   const admit = (login, existing) => api.post(`${path}/approve`, { login, existing });
   const approve = () => {
-    const [login, existing] = [
-      input("login", each.login, { required: true }),
-      el("input", { type: "checkbox" }),
-    ];
+    const logins = { link: account?.login ?? "", create: each.login };
+    const login = input("login", logins[each.preselected] ?? "", { required: true });
+    const option = (value) => {
+      const checked = value === each.preselected;
+      const radio = el("input", { type: "radio", name: "account", value, checked, required: true });
+      radio.addEventListener("change", () => {
+        login.value = logins[value];
+      });
+      return check(t(`sso.account.${value}`), radio);
+    };
     return form({
       title: each.login,
       send: translate("desk.do.approve"),
       content: [
         el("p", { text: who }),
         holder && el("p", { text: holder }),
+        fieldset(translate("account.title"), option("link"), option("create")),
         field(translate("app.login"), login),
-        check(t("sso.existing"), existing),
       ],
-      work: () => admit(login.value, existing.checked),
+      work: (shape) => admit(login.value, new FormData(shape).get("account") === "link"),
     });
   };
   return el(

@@ -5,7 +5,7 @@
 import { Problem } from "../../lib/api.js";
 import { menu } from "../../lib/dialog.js";
 import { byId, el, icon, refill, withTimes } from "../../lib/dom.js";
-import { followOwn, onReopened, onReset } from "../../lib/event_stream.js";
+import { followOwn, onHiding, onReopened, onReset } from "../../lib/event_stream.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
@@ -60,7 +60,7 @@ export function bell() {
     el("p", { id: "bell-empty", class: "quiet" }),
   );
   queueMicrotask(draw);
-  const box = menu(button, panel, { onOpen: markRead });
+  const box = menu(button, panel, { onOpen });
   box.append(el("span", { id: "bell-said", class: "unseen", role: "status" }));
   return box;
 }
@@ -163,6 +163,25 @@ function fetchSoon() {
   }, DEBOUNCE_MS);
 }
 
+/** Remove the colleagues' bookings that the user may no longer see. */
+async function dropHidden() {
+  const current = inbox;
+  const isColleagues = (item) => item.type === "user.colleague-booked";
+  if (!current.items.some(isColleagues)) return;
+  const body = await api.get(PATH);
+  const shown = new Set(body.items.map(({ id }) => id));
+  const isHidden = (item) => isColleagues(item) && item.index <= body.index && !shown.has(item.id);
+  if (inbox !== current || !inbox.items.some(isHidden)) return;
+  inbox.items = inbox.items.filter((item) => !isHidden(item));
+  if (byId("bell-said")) byId("bell-said").textContent = "";
+  draw();
+}
+
+function onOpen() {
+  markRead();
+  dropHidden().catch(ignoreProblem); // A change of groups or of a space can hide a colleague too.
+}
+
 function markRead() {
   if (!unread().length) return;
   inbox.readIndex = inbox.index;
@@ -170,13 +189,13 @@ function markRead() {
   draw();
 }
 
-/** @type {(() => void) | null} */
-let stop = null;
+/** @type {(() => void)[]} */
+let stops = [];
 function begin(current) {
   if ((current?.id ?? null) === inbox.userId) return;
-  stop?.();
+  for (const stop of stops) stop();
   inbox = emptyInbox(current?.id ?? null);
-  stop = current ? followOwn(TYPES, fetchSoon) : null;
+  stops = current ? [followOwn(TYPES, fetchSoon), onHiding(() => dropHidden().catch(ignoreProblem))] : [];
   fetchSoon();
   draw();
 }

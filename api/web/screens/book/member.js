@@ -1,7 +1,7 @@
 // The booking screen's features for logged-in users.
 
 import { el, icon } from "../../lib/dom.js";
-import { followOwn } from "../../lib/event_stream.js";
+import { followOwn, onHiding } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
 import { chosenSpaceId, setUsualSpace } from "../../lib/spaces.js";
@@ -134,6 +134,7 @@ export class Member {
     stage.node.after(company.node);
     feed.onLoad(() => company.dayLoaded());
     feed.onSeatEvent(() => company.read());
+    this.stops.push(onHiding(() => company.people.length && company.read()));
     state.onChange(() => company.hideOtherDay());
   }
 }

@@ -5,7 +5,7 @@
 
 import { clusterNow, onClock } from "../../lib/clock.js";
 import { arrange, clear, el, fill, find, refill } from "../../lib/dom.js";
-import { follow } from "../../lib/event_stream.js";
+import { follow, onHiding } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { api } from "../../lib/requests.js";
@@ -85,6 +85,7 @@ export class Week {
     });
     this.live.until(
       follow([...TYPES, ...OWN_TYPES], (event) => this.onEvent(event)),
+      onHiding(() => this.data?.team_size && this.readIn(1)),
       onClock("minute", () => this.hasPassed() && this.readIn(1)),
       () => clearTimeout(this.timer),
     );

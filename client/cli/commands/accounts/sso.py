@@ -29,20 +29,24 @@ def sso() -> None:
 @sso.command()
 @click.argument("applicant")
 @click.argument("login", required=False)
-@click.option("--existing", is_flag=True, help="Link the existing account with this login.")
+@click.option(
+    "--existing/--new", default=None, help="Link the existing account with this login, or create one."
+)
 @context.writing
-def approve(applicant: str, login: str | None, existing: bool) -> None:
+def approve(applicant: str, login: str | None, existing: bool | None) -> None:
     """Approve an APPLICANT, whose account will be LOGIN.
 
-    An applicant is a person whose first single sign-on is waiting for approval. Without LOGIN, the applicant gets the unused
-    imported account that `deskraft sso show` names.
+    An applicant is a person whose first single sign-on is waiting for approval. If `deskraft sso show` names an account for
+    them, choose with --existing or --new. Without LOGIN, they get that account if it is proved or unused.
 
     \b
     Example:
       deskraft sso approve 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d ada
     """
+    if existing is False and login is None:
+        raise click.UsageError("--new needs LOGIN")
     context.run(lambda client: client.approve_applicant(applicant, login, existing=existing))
-    account = f"as {login}" if login else "to their imported account"
+    account = f"as {login}" if login else "to their existing account"
     context.show({"approved": applicant}, f"They can log in {account} now.")
 
 

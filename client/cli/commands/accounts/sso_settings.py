@@ -60,7 +60,8 @@ def show() -> None:
         unverified = [f"{address} (unverified)" for address in applicant.unverified_addresses]
         addresses = ", ".join(filter(None, (applicant.address, *unverified)))
         account = applicant.account
-        holder = f"{account.login} ({account.status})" if account else ""
+        proof = ", proved" if applicant.preselected == "link" else ""
+        holder = f"{account.login} ({account.status}{proof})" if account else ""
         applicants.add_row(
             applicant.id, applicant.provider, applicant.subject, applicant.login, addresses, holder
         )
