@@ -34,7 +34,7 @@ from deskraft.statemachine.accounts.password_recovery.model import (
 from deskraft.statemachine.accounts.personal_invitations.model import PersonalInvitationCommand
 from deskraft.statemachine.accounts.registration.model import RegistrationCommand, RegistrationEvent
 from deskraft.statemachine.accounts.security_log.model import Origin, SecurityLogCommand, SecurityLogEvent
-from deskraft.statemachine.accounts.service_accounts.model import ServiceAccountCommand
+from deskraft.statemachine.accounts.service_accounts.model import ServiceAccountCommand, ServiceAccountEvent
 from deskraft.statemachine.accounts.sessions.model import SessionCommand, SessionEvent
 from deskraft.statemachine.accounts.sso.model import SsoCommand
 from deskraft.statemachine.accounts.sso_settings.model import SsoSettingsCommand
@@ -147,6 +147,7 @@ Event = (
     | ImportEvent
     | RegistrationEvent
     | SecurityLogEvent
+    | ServiceAccountEvent
     | SessionEvent
     | TokenEvent
     | UserLimitEvent

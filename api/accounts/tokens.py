@@ -19,10 +19,11 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
+from deskraft.statemachine.accounts.service_accounts.makers import made_by
 from deskraft.statemachine.accounts.tokens.model import AccessToken, MakeToken, RevokeToken
 from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_TOKEN_MS, MAX_TOKEN_SCOPES, MAX_TOKEN_SPACES
 from deskraft.statemachine.state import State
-from deskraft.wire.accounts import AccessTokensView, AccessTokenView, NewAccessTokenView
+from deskraft.wire.accounts import AccessTokensView, AccessTokenView, MadeSecretView, NewAccessTokenView
 
 DAY_MS = 24 * 3600 * 1000
 
@@ -130,4 +131,12 @@ def token_view(token: AccessToken) -> AccessTokenView:
         instant_of_ms(token.expires_at_ms),
         instant_of_ms(token.used_at_ms) if token.used_at_ms else None,
         list(token.space_ids),
+    )
+
+
+def secrets_made_by(state: State, user_id: str) -> tuple[MadeSecretView, ...]:
+    """Return views of the service accounts' tokens that the user made."""
+    return tuple(
+        MadeSecretView(token.id, state.accounts.users[token.user_id].login, token.name, token.manages_people)
+        for token in made_by(state, user_id)
     )

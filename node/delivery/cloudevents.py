@@ -36,6 +36,7 @@ from deskraft.statemachine.accounts.login_throttle.model import LogInsFailed
 from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, ResetAsked
 from deskraft.statemachine.accounts.registration.model import Invited, UserRegistered
 from deskraft.statemachine.accounts.security_log.model import SecurityNoted
+from deskraft.statemachine.accounts.service_accounts.model import MakerLeft
 from deskraft.statemachine.accounts.sessions.model import (
     PasswordRehashed,
     Session,
@@ -679,6 +680,10 @@ def _last_day_set(event: LastDaySet) -> PublicEvent:
     return public_event
 
 
+def _maker_left(event: MakerLeft) -> PublicEvent:
+    return _user_event("maker-left", event, "admin_id", "ended", "kept", "ended_names", "kept_names")
+
+
 def _visibility_narrowed(event: VisibilityNarrowed) -> PublicEvent:
     name, users = "deskraft.user.visibility-narrowed", _owners(event.user_id)
     data = {"user_id": event.user_id}
@@ -746,6 +751,7 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     GroupsChanged: lambda event: _user_event("groups-changed", event, "groups", "by_user_id"),
     LimitsChanged: lambda event: _user_event("limits-changed", event, "by_user_id"),
     VisibilityNarrowed: _visibility_narrowed,
+    MakerLeft: _maker_left,
     ChoicesChanged: lambda event: _user_event("choices-changed", event),
     GroupSet: _group_set,
     Invited: _invited,

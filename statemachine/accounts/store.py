@@ -106,6 +106,8 @@ class AccountStore:
         self.tokens_by_hash: dict[bytes, AccessToken] = {}
         # Each user's token ids. Empty inner dicts are removed.
         self.tokens_by_user: dict[str, dict[str, None]] = {}
+        # The ids of the service accounts' tokens that each user made. Empty sets are removed.
+        self.secrets_by_maker: dict[str, set[str]] = {}
         self.token_ends = ExpiryQueue(self.tokens)
         # Erased users who still have bookings or are still listed as a deputy or attendee, in erasure order.
         self.erasing: dict[str, None] = {}
@@ -311,7 +313,12 @@ class AccountStore:
 
     def put_token(self, token: AccessToken) -> None:
         """Add an access token, or replace the record under the same id."""
-        self.token_ends.note(token.id, token, self.tokens.get(token.id))
+        before = self.tokens.get(token.id)
+        self.token_ends.note(token.id, token, before)
+        if before is not None:
+            self._forget_maker(before)
+        if token.by_user_id:
+            self.secrets_by_maker.setdefault(token.by_user_id, set()).add(token.id)
         self.tokens[token.id] = self.tokens_by_hash[token.secret_hash] = token
         self.tokens_by_user.setdefault(token.user_id, {})[token.id] = None
 
@@ -322,12 +329,20 @@ class AccountStore:
         del self.tokens_by_user[token.user_id][token_id]
         if not self.tokens_by_user[token.user_id]:
             del self.tokens_by_user[token.user_id]
+        self._forget_maker(token)
         self.token_ends.compact()
+
+    def _forget_maker(self, token: AccessToken) -> None:
+        if token.by_user_id:
+            self.secrets_by_maker[token.by_user_id].remove(token.id)
+            if not self.secrets_by_maker[token.by_user_id]:
+                del self.secrets_by_maker[token.by_user_id]
 
     def drop_all_tokens(self) -> None:
         """Delete all access tokens and all password reset links."""
         self._discarded.add(self.tokens, self.tokens_by_hash, self.tokens_by_user, *self.token_ends.heaps())
-        self._discarded.add(self.resets, self.resets_by_hash)
+        self._discarded.add(self.resets, self.resets_by_hash, self.secrets_by_maker)
+        self.secrets_by_maker = {}
         self.tokens, self.tokens_by_hash, self.tokens_by_user = {}, {}, {}
         self.resets, self.resets_by_hash = OrderedDict(), {}
         self.sessions.tokens, self.token_ends = self.tokens, ExpiryQueue(self.tokens)

@@ -18,6 +18,7 @@ from deskraft.statemachine.accounts.audit.store import AuditLog
 from deskraft.statemachine.accounts.departures.store import DepartureStore
 from deskraft.statemachine.accounts.registration.store import RegistrationStore
 from deskraft.statemachine.accounts.security_log.store import SecurityLog
+from deskraft.statemachine.accounts.service_accounts.model import ServiceAccount
 from deskraft.statemachine.accounts.sso.store import SsoStore
 from deskraft.statemachine.accounts.store import AccountStore
 from deskraft.statemachine.archive.store import ArchiveStore, Positions
@@ -57,7 +58,7 @@ from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.occupancy import Occupancy
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.scan_meter import ScanMeter
-from deskraft.statemachine.store.timers import Timers
+from deskraft.statemachine.store.timers import MAKERS_DUE, Timers
 from deskraft.statemachine.versions import VERSIONS
 
 __all__ = ["DIGEST_BYTES", "ApplyContext", "Tables", "day_name", "keep_class", "key_name"]
@@ -133,6 +134,19 @@ class Tables:
         """Set or clear one of `cluster_flags`."""
         others = [other_flag for other_flag in self.cluster_flags if other_flag != flag]
         self.cluster_flags = sorted([*others, flag]) if on else others
+
+    def put_service(self, service: ServiceAccount) -> None:
+        """Add a service account, or replace its record. Its timer is due at once while it lacks makers."""
+        self.accounts.services[service.user_id] = service
+        if service.lacks_makers:
+            self.timers.set(MAKERS_DUE + service.user_id, self.accounts.users[service.user_id].created_at_ms)
+        else:
+            self.timers.cancel(MAKERS_DUE + service.user_id)
+
+    def drop_service(self, user_id: str) -> None:
+        """Delete the user's record as a service account, if there is one."""
+        self.accounts.services.pop(user_id, None)
+        self.timers.cancel(MAKERS_DUE + user_id)
 
     def put_space(self, space: Space) -> None:
         """Add a space, or replace the record under the same id."""

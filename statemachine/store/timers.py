@@ -24,6 +24,7 @@ CHANGE_DUE = "c:"
 LOT_DUE = "x:"
 REFUND_DUE = "y:"
 DEPARTURE_DUE = "l:"
+MAKERS_DUE = "d:"
 # Stale heap entries allowed beyond twice the number of live timers.
 STALE_DUES_KEPT = 1_000
 

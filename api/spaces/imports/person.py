@@ -43,6 +43,7 @@ class StaffOptions:
     hold: bool = False
     importer_id: str = ""
     is_limited: bool = False
+    maker_id: str = ""  # The user who made the caller's token, and whom the list therefore cannot unblock.
 
     def can_update(self, state: State) -> bool:
         """Return whether existing accounts follow the list."""

@@ -100,7 +100,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     """
     await require_admin(context)
     dry_run = context.query.get("dry_run") == "true"
-    staff_options = staff_options_of(body, context.identity())
+    staff_options = staff_options_of(body, context.identity(), context.services.replica.state)
     try:
         table, rows = await read_table(context, body, body.what)
     except TableRefusedError as refusal:

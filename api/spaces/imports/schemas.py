@@ -16,6 +16,7 @@ from deskraft.api.spaces.imports.reader.table import Options
 from deskraft.api.spaces.imports.reader.times import Order
 from deskraft.api.spaces.imports.reader.vocabulary import JobWhat
 from deskraft.api.spaces.spaces.schemas import ConsentBody
+from deskraft.statemachine.state import State
 
 MAX_FILE_BYTES = 1024 * 1024  # Size of a file that is imported in one request.
 MAX_IMPORT_BYTES = 1536 * 1024  # Size of an import request's body, including the base64-encoded file.
@@ -211,7 +212,7 @@ def options_of(body: ImportBody | BalancesBody | ImportJobBody | ClosuresBody) -
     return Options(body.columns, body.date_order, body.encoding, body.sheet, body.answers, must_be_whole=sync)
 
 
-def staff_options_of(body: ImportBody | ImportJobBody, identity: Identity) -> StaffOptions:
+def staff_options_of(body: ImportBody | ImportJobBody, identity: Identity, state: State) -> StaffOptions:
     """Return the options for a staff list. Raises `ApiError` if they conflict, or the caller's token may import only people."""
     is_limited = is_staff_list_only(identity.scopes)
     if body.what != "people" and is_limited:
@@ -225,6 +226,7 @@ def staff_options_of(body: ImportBody | ImportJobBody, identity: Identity) -> St
         raise ApiError(
             "invalid-body", errors=[("/update", f"cannot be false with `{used[0]}`, which blocks accounts")]
         )
+    token = state.accounts.tokens.get(identity.session_id)
     return StaffOptions(
         create_groups=body.create_groups,
         sync=body.sync,
@@ -233,4 +235,5 @@ def staff_options_of(body: ImportBody | ImportJobBody, identity: Identity) -> St
         hold=body.hold,
         importer_id=identity.user_id,
         is_limited=is_limited,
+        maker_id="" if token is None else token.by_user_id,
     )

@@ -12,6 +12,7 @@ from deskraft.statemachine.accounts.login_throttle.model import LogInsFailed
 from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, ResetAsked
 from deskraft.statemachine.accounts.registration.model import Invited, UserRegistered
 from deskraft.statemachine.accounts.security_log.model import SecurityNoted
+from deskraft.statemachine.accounts.service_accounts.model import MakerLeft
 from deskraft.statemachine.accounts.sessions.model import (
     PasswordRehashed,
     Session,
@@ -187,6 +188,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     AttendeeDeclined(_BOOKING, "bob", 1, AT_MS),
     RequestsWaiting("hq", "bob", 3, AT_MS),
     ApplicantsWaiting("bob", 2, AT_MS),
+    MakerLeft("bob", "ann", 1, 1, ("sync: HR",), ("backups: Nightly",), AT_MS),
     RowsHeld("bob", 2, AT_MS),
     LastDaySet("ann", 739_981, "root", AT_MS),
     LeaversBlocked("bob", 2, AT_MS),

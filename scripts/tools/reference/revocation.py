@@ -11,13 +11,14 @@ MEANINGS = {
     Effect.ENDS: "The access ends at once and permanently. The session that changes the password, adds the factor, reports an intruder or "
     "runs `logout-all` stays valid, with its event streams.",
     Effect.NEW: "The access ends at once and permanently, from version 3 of the rules.",
+    Effect.ORPHANED: "The access ends at once and permanently, from version 11 of the rules.",
     Effect.REVIEW: "From version 3, each passkey logs in alone again only after it has been used together with the password or in a step-up.",
     Effect.PAUSED: "The access is refused until the user's account is active again, or an administrator resumes the webhook.",
     Effect.NARROWS: "The access continues with the rights that the user still has.",
     Effect.DELETED: "The access is deleted with the account, or with the second factors.",
     Effect.STAYS: "The access stays valid. Remove it by hand if you do not trust it.",
 }
-KINDS_PER_TABLE = 5
+KINDS_PER_TABLE = 4
 
 
 def revocation() -> Iterator[str]:

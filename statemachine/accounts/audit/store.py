@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, insort
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from operator import attrgetter
 
 from deskraft.statemachine.record import Record
@@ -112,7 +112,11 @@ class AuditLog:
 
     def at(self, index: int, position: int) -> AuditRecord | None:
         """Return the record of the change at `index.position`, or None if there is none or it was evicted."""
-        records = list(self._records.values())
-        offset = bisect_left(records, (index, position), key=attrgetter("index", "position"))
-        record = records[offset] if offset < len(records) else None
-        return record if record is not None and (record.index, record.position) == (index, position) else None
+        return next(self.at_each([(index, position)]))
+
+    def at_each(self, places: Iterable[tuple[int, int]]) -> Iterator[AuditRecord | None]:
+        """Yield what `at` returns for each (index, position). The records are copied only once."""
+        records, place_of = list(self._records.values()), attrgetter("index", "position")
+        for place in places:
+            offset = bisect_left(records, place, key=place_of)
+            yield records[offset] if offset < len(records) and place_of(records[offset]) == place else None

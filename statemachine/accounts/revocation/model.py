@@ -29,6 +29,7 @@ class Access(Enum):
     FOLLOWER = "Follower of the user"
     PUSH = "Push subscription"
     SERVICE_SECRET = "Service account's secret that the user made"  # noqa: S105 - The value is a label, not a secret.
+    PEOPLE_SECRET = "Such a secret with the scope `admin:people`"  # noqa: S105 - The value is a label, not a secret.
     KIOSK = "Kiosk that the user added"
     WEBHOOK = "Webhook that the user added"
 
@@ -60,6 +61,7 @@ class Effect(Enum):
     STAYS = "stays"
     ENDS = "ends"
     NEW = "ends (3)"
+    ORPHANED = "ends (11)"
     REVIEW = "review (3)"
     PAUSED = "paused"  # Not deleted; each use is checked against the account's status.
     NARROWS = "narrows"  # Not deleted; each use is checked against the user's current rights.
@@ -67,8 +69,8 @@ class Effect(Enum):
 
 
 _ = Effect.STAYS
-END, NEW, REV, PAU, NAR, DEL = (
-    Effect.ENDS, Effect.NEW, Effect.REVIEW, Effect.PAUSED, Effect.NARROWS, Effect.DELETED,
+END, NEW, ORP, REV, PAU, NAR, DEL = (
+    Effect.ENDS, Effect.NEW, Effect.ORPHANED, Effect.REVIEW, Effect.PAUSED, Effect.NARROWS, Effect.DELETED,
 )  # fmt: skip
 
 # fmt: off
@@ -88,6 +90,7 @@ _ROWS = {
     Access.FOLLOWER:       (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    DEL,  DEL, _,   _,    _,     _),
     Access.PUSH:           (NEW,  NEW, NEW, NEW, _,   NEW,  PAU,  _,    _,    NEW,  DEL,  DEL, _,   _,    _,     _),
     Access.SERVICE_SECRET: (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,    _,   END, END,  END,   END),
+    Access.PEOPLE_SECRET:  (_,    _,   _,   _,   _,   ORP,  ORP,  ORP,  _,    ORP,  ORP,  ORP, END, END,  END,   END),
     Access.KIOSK:          (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,    _,   _,   _,    END,   _),
     Access.WEBHOOK:        (_,    _,   _,   _,   _,   _,    _,    _,    _,    _,    _,    _,   _,   _,    PAU,   _),
 }
@@ -99,5 +102,7 @@ TABLE = {access: dict(zip(Cause, _ROWS[access], strict=True)) for access in Acce
 @cache
 def ended_by(cause: Cause, version: int = VERSION) -> frozenset[Access]:
     """Return the kinds of access that `cause` revokes or marks for review under this rules version."""
-    acting = (END, NEW, REV) if version >= gates.WIDER_REVOCATION else (END,)
+    acting = [END, NEW, REV] if version >= gates.WIDER_REVOCATION else [END]
+    if version >= gates.SECRETS_HAVE_MAKERS:
+        acting.append(ORP)
     return frozenset(access for access in Access if TABLE[access][cause] in acting)

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged
 from deskraft.statemachine.accounts.revocation.model import Access, Cause, ended_by
+from deskraft.statemachine.accounts.service_accounts import makers
 from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.accounts.sessions.model import SessionEnd
 from deskraft.statemachine.accounts.tokens import rules as tokens
@@ -43,6 +44,8 @@ def revoke(
         for session_id in list(tables.accounts.sessions_by_user.get(user_id, ())):
             if session_id != but:
                 position = sessions.end_session(tables, context, tables.accounts.sessions[session_id], reason)
+    if Access.PEOPLE_SECRET in ended:
+        makers.end_secrets(tables, context, user_id, is_erased=cause in (Cause.LAPSE, Cause.ERASURE))
     for access, end in OF_ONE_USER.items():
         if access in ended:
             end(tables, context, user_id)

@@ -11,6 +11,7 @@ class ServiceAccount(Record, frozen=True):
 
     user_id: str
     description: str
+    lacks_makers: bool = False  # The makers of its older secrets have yet to be taken from the audit log.
 
 
 class AddServiceAccount(Record, frozen=True, tag=184):
@@ -29,4 +30,21 @@ class RemoveServiceAccount(Record, frozen=True, tag=185):
     user_id: str
 
 
+class MakerLeft(Record, frozen=True, tag="maker-left"):
+    """Tells an administrator that another, who made secrets of service accounts, is one no more.
+
+    `ended` secrets had the scope `admin:people`, and `kept` ones still work. The first SECRETS_NAMED of each
+    kind are named. `admin_id` is empty if the maker was erased, or left before the upgrade.
+    """
+
+    user_id: str
+    admin_id: str
+    ended: int
+    kept: int
+    ended_names: tuple[str, ...]
+    kept_names: tuple[str, ...]
+    at_ms: int
+
+
+ServiceAccountEvent = MakerLeft
 ServiceAccountCommand = AddServiceAccount | RemoveServiceAccount

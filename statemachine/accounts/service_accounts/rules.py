@@ -51,7 +51,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddS
         context.revision,
     )
     accounts.put_user(user)
-    accounts.services[user.id] = ServiceAccount(user.id, command.description)
+    tables.put_service(ServiceAccount(user.id, command.description))
     position = context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
     # Audit the login: it is not a personal name, and it identifies the account after deletion.
     audit.record(

@@ -22,6 +22,12 @@ class AccessToken(Record, frozen=True, tag="token"):
     used_at_ms: int
     revision: str
     space_ids: tuple[str, ...] = ()
+    by_user_id: str = ""  # The administrator who made a service account's token; empty if not known.
+
+    @property
+    def manages_people(self) -> bool:
+        """Return whether the token can unblock users, and change their roles and passwords."""
+        return "admin:people" in self.scopes
 
     @property
     def has_role(self) -> bool:

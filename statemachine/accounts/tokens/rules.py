@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from msgspec import structs
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.tokens.model import (
     AccessToken,
@@ -92,6 +93,7 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         0,
         context.revision,
         command.space_ids,
+        actor_id if command.service_id and tables.version >= gates.SECRETS_HAVE_MAKERS else "",
     )
     accounts.put_token(token)
     position = context.record(TokenMade(user_id, token.id, context.now_ms))

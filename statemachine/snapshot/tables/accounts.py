@@ -158,7 +158,7 @@ def _load_invitation(tables: Tables, invitation: Invitation) -> None:
 def _load_service_account(tables: Tables, service: ServiceAccount) -> None:
     require(service.user_id not in tables.accounts.services, "duplicate service account")
     require(service.user_id in tables.accounts.users, "service account for an unknown user")
-    tables.accounts.services[service.user_id] = service
+    tables.put_service(service)
 
 
 @table(

@@ -267,7 +267,7 @@ async def test_cli_sso_login_and_admin_commands(
     assert "administrator has to approve your account" in await run("login --sso", 1)
     (waiting,) = node.replica.state.sso.applicants.values()
     assert waiting.id in await run("sso show")
-    await run(f"sso approve {waiting.id} bob")
+    await run(f"sso approve {waiting.id} bob --new")
     await run("sso passwords off --except admin")
     assert "Logged in as bob" in await run("login --sso --provider corp")
     await run("sso unlink corp --user ada")

@@ -59,7 +59,7 @@ async def test_command_line_names_deputies_by_address_and_full_name(node: Node, 
         for args in (("history", "--of", text), ("deputies", "--remove", text)):
             result = await asyncio.to_thread(shell, *args)
             assert result.exit_code == 0, result.output
-        assert result.stdout.startswith("Can book for you: Олег Титов") and result.stdout.count("Ada") == 1
+        assert result.stdout.startswith("Can book for you: oleg\n") and result.stdout.count("Ada") == 1
 
 
 async def test_client_finds_a_name_with_a_comma_and_reports_namesakes(node: Node) -> None:

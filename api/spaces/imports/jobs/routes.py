@@ -43,7 +43,7 @@ async def create_job(context: RequestContext, body: ImportJobBody) -> web.Respon
     After an interruption, upload the file again as a new job on any node. Rows that are already stored count as unchanged.
     """
     caller = await _caller(context)
-    staff_options = staff_options_of(body, context.identity())
+    staff_options = staff_options_of(body, context.identity(), context.services.replica.state)
     job = context.services.features[ImportJobs].create(caller, body, staff_options)
     return json_response(job.view(), context.index, status=201, extra=[("Location", f"{JOBS}/{job.id}")])
 

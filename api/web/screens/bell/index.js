@@ -21,6 +21,7 @@ const TYPES = [
   "deskraft.meeting",
   "deskraft.user.calendar-closed",
   "deskraft.user.colleague-booked",
+  "deskraft.user.maker-left",
   "deskraft.user.requests-waiting",
   "deskraft.user.applicants-waiting",
   "deskraft.user.rows-held",
@@ -90,6 +91,7 @@ function draw() {
 function linkOf({ type, data }) {
   if (type === "user.applicants-waiting") return hash("admin/sso");
   if (type === "user.calendar-closed") return hash("history", { show: "calendar" });
+  if (type === "user.maker-left") return hash("admin/programs");
   if (type === "user.rows-held") return hash("admin/import");
   if (type === "user.leavers-blocked") return hash("admin/people");
   return data.booking_id && type !== "user.colleague-booked"
@@ -99,6 +101,8 @@ function linkOf({ type, data }) {
 
 /** Return a notification's text: the event, the affected booking and the reason, if any. */
 function textOf({ type, data, title, name, others }) {
+  if (type === "user.maker-left")
+    return translate(`bell.told.${type}`, { ended: data.ended, kept: data.kept });
   const space = spaceName(data.space_id);
   const key = type === "meeting.declined" && name ? "bell.declinedBy" : `bell.told.${type}`;
   const what = translate(key, { count: data.waiting, space, who: name });
@@ -128,7 +132,18 @@ function itemsOf(events) {
     })
     .filter(({ type }) => knows(`bell.told.${type}`));
   const groups = Map.groupBy(items, ({ index, type, isOwn, title, name, data }) =>
-    JSON.stringify([index, type, isOwn, title, name, data.space_id, data.seat_id, data.reason]),
+    JSON.stringify([
+      index,
+      type,
+      isOwn,
+      title,
+      name,
+      data.space_id,
+      data.seat_id,
+      data.reason,
+      data.ended_names,
+      data.kept_names,
+    ]),
   );
   return [...groups.values()].map((group) => {
     const first = group.at(-1);

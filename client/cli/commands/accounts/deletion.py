@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints
+from deskraft.client.cli.commands.accounts.made_secrets import secret_lines
 from deskraft.client.cli.people import find_user_id
 
 if TYPE_CHECKING:
@@ -52,7 +53,8 @@ def delete(who: str, yes: bool) -> None:
       deskraft user delete annie
     """
     user_id = context.run(lambda client: find_user_id(client, who), explain=hints.advise)
+    secrets = context.run(lambda client: secret_lines(client, user_id), explain=hints.advise)
     if not yes:
-        click.confirm(f"Delete {who} and cancel their bookings?", abort=True, err=True)
+        click.confirm("\n".join([*secrets, f"Delete {who} and cancel their bookings?"]), abort=True, err=True)
     context.run(lambda client: client.people.delete(user_id), explain=hints.advise)
-    context.show({"user": who, "done": "delete"}, f"{who} is deleted.")
+    context.show({"user": who, "done": "delete"}, f"{who} is deleted.", *secrets)

@@ -12,6 +12,7 @@ import click
 from deskraft.client.accounts import Profile
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.accounts import deletion, transfers, user_limits
+from deskraft.client.cli.commands.accounts.made_secrets import secret_lines
 from deskraft.client.cli.commands.spaces.policy_options import format_policy
 from deskraft.client.cli.people import find_user_id
 
@@ -191,14 +192,17 @@ def list_bookings(who: str, when: str) -> None:
 
 
 def _act(name: str, message: str, explanation: str) -> None:
-    async def work(client: Client, who: str) -> None:
-        await getattr(client.people, name.replace("-", "_"))(await find_user_id(client, who))
+    async def work(client: Client, who: str) -> list[str]:
+        user_id = await find_user_id(client, who)
+        secrets = await secret_lines(client, user_id) if name == "demote" else []
+        await getattr(client.people, name.replace("-", "_"))(user_id)
+        return secrets
 
     @click.argument("who", type=completion.USER)
     @context.writing
     def act(who: str) -> None:
-        context.run(lambda client: work(client, who), explain=hints.advise)
-        context.show({"user": who, "done": name}, message.format(who))
+        secrets = context.run(lambda client: work(client, who), explain=hints.advise)
+        context.show({"user": who, "done": name}, message.format(who), *secrets)
 
     act.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft user {name} annie"
     user.command(name)(act)
@@ -219,8 +223,11 @@ def block(who: str, cancel_bookings: bool) -> None:
       deskraft user block annie --cancel-bookings
     """
 
+    secrets: list[str] = []
+
     async def work(client: Client) -> tuple[int, int]:
         user_id = await find_user_id(client, who)
+        secrets.extend(await secret_lines(client, user_id))
         await client.people.block(user_id)
         if not cancel_bookings:
             return 0, 0
@@ -238,9 +245,9 @@ def block(who: str, cancel_bookings: bool) -> None:
     result, message = {"user": who, "done": "block"}, f"{who} is blocked; all sessions have ended."
     if cancel_bookings:
         counts = f"Bookings cancelled: {count}. Fixed desks ended: {ended}."
-        context.show({**result, "cancelled": count, "fixed_desks_ended": ended}, message, counts)
+        context.show({**result, "cancelled": count, "fixed_desks_ended": ended}, message, counts, *secrets)
     else:
-        context.show(result, message)
+        context.show(result, message, *secrets)
 
 
 @user.command("last-day")

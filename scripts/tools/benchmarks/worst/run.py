@@ -22,6 +22,7 @@ from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
     operation_commands,
     requests,
     rooms,
+    service_secrets,
     timers,
 )
 from scripts.tools.benchmarks.worst.meters import Meter, Work

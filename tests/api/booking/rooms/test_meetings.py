@@ -8,6 +8,7 @@ from icalendar import Calendar
 
 from deskraft.api.delivery.calendars import icalendar
 from deskraft.api.spaces.spaces import admin
+from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.limits import ERASED_MEETINGS_PER_ENTRY, MAX_ADDRESSES_PER_DAY
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -34,6 +35,7 @@ async def test_a_members_address_and_account_are_one_recipient(room_office, mail
     await import_people(room_office.node, admin)
     await open_mail_sink(room_office.node)
     ada_id = room_office.node.replica.state.user_by_address(ADA).id
+    room_office.node.replica.state.accounts.put_choices(OwnChoices(ada_id, shown_to="everybody"))
     hidden = {"name": "Jo", "email": "jo@example.com"}
     attendees = [{"name": "Ada", "email": ADA}, {"user_id": ada_id}, hidden]
     path = await book_meeting(room_office, attendees=attendees)

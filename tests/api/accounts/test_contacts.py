@@ -15,7 +15,7 @@ ME, NAME = "/api/v1/me", "Robert Bergström"
 @pytest.fixture
 async def named(team):
     """Give Bob a full name. He shows himself to nobody."""
-    await team.send("put", f"{ME}/display-name", {"display_name": NAME}, "bob")
+    assert (await team.node.put(f"{ME}/display-name", {"display_name": NAME}, team.tokens["bob"])).ok
     return team
 
 
