@@ -39,7 +39,7 @@ from deskraft.node.raft.membership import (
 from deskraft.node.raft.time_leap import PERMIT_ACT, TimeLeap
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.restored_access import announce_ended_feeds, hold_webhooks
+from deskraft.node.storage.restored_access import announce_ended_feeds
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
 from deskraft.node.storage.wal import SegmentedLog
 from deskraft.statemachine.accounts.audit import rules as audit
@@ -98,7 +98,6 @@ def make_members(
     # Use the wall clock, because log time has not advanced since the last entry.
     now_ms = time.time_ns() // 1_000_000
     if origin.cause is Cause.REVOKE_ACCESS:
-        hold_webhooks(state)
         announce_ended_feeds(state, index, now_ms)
     if not origin.keeps_sessions:
         _end_sessions(state, origin.cause)

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
-from msgspec import Struct, structs
+from msgspec import Struct
 
 from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.statemachine.delivery.calendars.model import CalendarClosed
-from deskraft.statemachine.delivery.sinks.model import RESTORED
 from deskraft.statemachine.delivery.sinks.rules import make_room
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
@@ -85,13 +84,6 @@ def access_in(state: State) -> RestoredAccess:
             if sink.webhook is not None and sink.state == "active"
         ),
     )
-
-
-def hold_webhooks(state: State) -> None:
-    """Pause the active webhooks until an administrator resumes them."""
-    for sink in tuple(state.outbox.sinks.values()):
-        if sink.webhook is not None and sink.state == "active":
-            state.outbox.put_sink(structs.replace(sink, state="paused", troubled_ms=0, why=RESTORED))
 
 
 def announce_ended_feeds(state: State, index: int, now_ms: int) -> None:

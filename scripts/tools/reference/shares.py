@@ -245,7 +245,7 @@ NOT_SHARED = {
         search.MAX_OFFERED recurrence.MAX_INTERVAL recurrence.MAX_PASSED_OVER
         nearest.MAX_ALTERNATIVES nearest.MAX_LOOKUPS nearest.MAX_DECISIONS inbox.MAX_ITEMS inbox.MAX_INDEX
         changes.MAX_DAYS_GIVEN_UP suggestions.MAX_SUGGESTED team.MAX_TEAM routes.MAX_DAYS_AHEAD
-        days.MAX_A_DAY days.MAX_SKIPPED_WEEKS NOTIFIED_ADMINISTRATORS seat_order.MAX_NEIGHBOURS
+        days.MAX_A_DAY days.MAX_SKIPPED_WEEKS NOTIFIED_ADMINISTRATORS SECRETS_NAMED seat_order.MAX_NEIGHBOURS
         pass_warnings.MAX_WARNINGS client_address.MAX_HOPS endpoint.MAX_LIMIT endpoint.MAX_BODY_BYTES
         local_time.MAX_SLOTS routes.MAX_FILTER_WORDS
         join.MAX_ANSWER_BYTES process.MAX_LINE_BYTES schemas.MAX_SEATS_BODY_BYTES schemas.MAX_POLICY static_site.MAX_PRELOADED_PICTURE_BYTES

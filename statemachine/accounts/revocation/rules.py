@@ -12,12 +12,13 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged
-from deskraft.statemachine.accounts.revocation.model import Access, Cause, ended_by
+from deskraft.statemachine.accounts.revocation.model import TABLE, Access, Cause, Effect, ended_by
 from deskraft.statemachine.accounts.service_accounts import makers
 from deskraft.statemachine.accounts.sessions import rules as sessions
 from deskraft.statemachine.accounts.sessions.model import SessionEnd
 from deskraft.statemachine.accounts.tokens import rules as tokens
 from deskraft.statemachine.delivery.calendars.model import CalendarClosed
+from deskraft.statemachine.delivery.sinks.model import RESTORED
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 INVITATIONS_PER_WORK = 20  # Invitations scanned per work unit; deleting an invitation costs one unit.
@@ -149,3 +150,7 @@ def revoke_all(tables: Tables, cause: Cause, *, but: str = "") -> None:
     if Access.KIOSK in ended:
         for kiosk in tuple(tables.spaces.kiosks_by_hash.values()):
             tables.spaces.drop_kiosk(kiosk.space_id, kiosk.id)
+    if TABLE[Access.WEBHOOK][cause] is Effect.PAUSED:
+        for sink in tuple(tables.outbox.sinks.values()):
+            if sink.webhook is not None and sink.state == "active":
+                tables.outbox.put_sink(replace(sink, state="paused", troubled_ms=0, why=RESTORED))

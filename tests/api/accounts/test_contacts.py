@@ -43,7 +43,7 @@ async def test_invitation_reveals_the_name_neither_to_the_organiser_nor_to_an_ac
     meeting = await named.book("bob", "carol")
     await named.mails()
     assert NAME not in named.last["carol"].body("plain")
-    await named.send("post", f"{meeting}/decline", {}, "bob")
+    await named.send("post", f"{meeting}/attendees/decline", {}, "bob")
     await named.mails()
     assert NAME not in named.last["alice"].body("plain")
     for reader in "alice", "carol":

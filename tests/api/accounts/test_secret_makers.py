@@ -33,8 +33,11 @@ async def working(node, secrets):
 
 
 async def import_alice(node, token, status):
-    staying = "".join(f"colleague{number},C{number},Active\n" for number in range(9))
-    body = {"what": "people", "csv": f"Login,Employee ID,Status\nalice,E1,{status}\n{staying}"}
+    body = {
+        "what": "people",
+        "csv": f"Login,Employee ID,Status\nalice,E1,{status}\n",
+        "answers": {"block-1": "block"},
+    }
     return await expect_ok(await node.post("/api/v1/admin/import", body, token))
 
 

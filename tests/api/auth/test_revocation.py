@@ -97,6 +97,8 @@ class Holder:
         service = (await self.post(f"{ADMIN}/service-accounts", {"login": "lights"}))["id"]
         wish = {"name": "Lights", "scopes": ["bookings:read"]}
         self.secret = (await self.post(f"{ADMIN}/service-accounts/{service}/tokens", wish))["token"]
+        wish = {"name": "People", "scopes": ["admin:people"]}
+        self.people_secret = (await self.post(f"{ADMIN}/service-accounts/{service}/tokens", wish))["token"]
         self.kiosk = (await self.post("/api/v1/spaces/hq/kiosks", {"name": "Lobby"}))["key"]
         self.webhook = (await self.post(f"{ADMIN}/webhooks", {"url": "https://127.0.0.1/hook"}))["id"]
         services.config = config
@@ -184,8 +186,12 @@ class Holder:
             Access.FOLLOWER: self.id in await (await node.get(f"{ME}/colleagues", bob)).text(),
             Access.PUSH: bool(devices_to_notify(state, (state.index + 1, 0), reminder)),
             Access.SERVICE_SECRET: (await node.get(ME, self.secret)).ok,
+            Access.PEOPLE_SECRET: (await node.get(ME, self.people_secret)).ok,
             Access.KIOSK: (await node.get(f"/api/v1/kiosks/{self.kiosk}")).ok,
-            Access.WEBHOOK: (await node.get(f"{ADMIN}/webhooks/{self.webhook}", admin)).ok,
+            Access.WEBHOOK: (await (await node.get(f"{ADMIN}/webhooks/{self.webhook}", admin)).json())[
+                "state"
+            ]
+            == "active",
         }
 
 
@@ -243,7 +249,13 @@ async def test_revocation_table_covers_every_revoking_event_and_credential_type(
     """
     assert all(row[Cause.LAPSE] is row[Cause.ERASURE] for row in TABLE.values())
     for cause in set(Cause) - {*OFFLINE, Cause.LOG_OUT_ALL}:
-        assert ended_by(cause) <= {Access.SESSION, Access.STREAM, Access.TOKEN, *revocation.OF_ONE_USER}
+        assert ended_by(cause) <= {
+            Access.SESSION,
+            Access.STREAM,
+            Access.TOKEN,
+            Access.PEOPLE_SECRET,
+            *revocation.OF_ONE_USER,
+        }
     with_secrets = {each.__name__ for each in get_args(Command) if "secret_hash" in each.__struct_fields__}
     rows = {"MakeToken", "AskReset", "FinishReset", "OpenCalendar", "AddKiosk", "Invite", "AskToRegister"}
     # A personal invitation link is revoked like a reset link, and also along with its creator's invitations.

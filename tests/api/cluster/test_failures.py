@@ -7,7 +7,9 @@ from msgspec.structs import replace
 from deskraft.api.app import SERVICES
 from deskraft.client.doctor import Examined, Node, findings
 from deskraft.client.models import Diagnosis
-from deskraft.node.storage.restored_access import access_in, hold_webhooks
+from deskraft.node.storage.restored_access import access_in
+from deskraft.statemachine.accounts.revocation.model import Cause
+from deskraft.statemachine.accounts.revocation.rules import revoke_all
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.delivery.sinks.model import HoldBack
@@ -189,7 +191,7 @@ async def test_restored_webhook_is_reported_until_it_is_resumed(webhook_node):
     sink_id = await add_webhook_sink(node)
     await open_mail_sink(node)
     assert access_in(state).webhooks == [f"{sink_id}: {HOOK_HOST}"]
-    hold_webhooks(state)
+    revoke_all(state, Cause.REVOKE_ACCESS)
     assert {sink.id: sink.state for sink in state.outbox.sinks.values()} == {
         sink_id: "paused",
         "mail": "active",
