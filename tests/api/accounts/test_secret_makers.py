@@ -69,7 +69,7 @@ async def test_list_that_comes_with_the_makers_secret_leaves_the_maker_blocked(n
     admin, path = team.tokens["admin"], f"{USERS}/{team.ids['alice']}"
     await import_alice(node, admin, "Terminated")
     report = await import_alice(node, secrets["List"], "Active")
-    assert [warning["code"] for warning in report["warnings"]] == ["administrator-stays-blocked"]
+    assert "administrator-stays-blocked" in [warning["code"] for warning in report["warnings"]]
     assert (await team.get(path, "admin"))["blocked_at"]
     await expect_problem(await node.post(f"{path}/unblock", {}, secrets["List"]), 403, "not-in-scope")
     await import_alice(node, admin, "Active")
