@@ -90,6 +90,15 @@ class LineView(Struct, frozen=True):
         ]
         | UnsetType
     ) = UNSET
+    samples: (
+        Annotated[
+            list[str],
+            Meta(
+                description="In the question `encoding`: the first and last name, as each choice reads them."
+            ),
+        ]
+        | UnsetType
+    ) = UNSET
 
 
 class ColumnView(Struct, frozen=True):

@@ -122,7 +122,7 @@ async def test_migrated_folders_keep_all_data(tmp_path):
         for sent in (*ANSWERS["keyed"], UNCOMMITTED | {"user": "ada"}):
             answer = await call(sent["path"], sent["body"], tokens[sent["user"]], sent["key"])
             if answer.status != 422:
-                assert not differences(sent["answer"], list(answer), sent["key"])
+                assert list(differences(sent["answer"], list(answer), sent["key"])) == []
             else:
                 assert answer.body["type"].endswith("key-reused")
         assert (await call("/history", token=tokens["ada"])).body["items"] == history

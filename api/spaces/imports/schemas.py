@@ -57,7 +57,11 @@ DateOrder = Annotated[
     ),
 ]
 GivenEncoding = Annotated[
-    str, Meta(max_length=30, description="The file's encoding, such as `windows-1251`; detected if omitted.")
+    str,
+    Meta(
+        max_length=30,
+        description="The file's encoding, such as `windows-1250`. If omitted and unclear, the import asks.",
+    ),
 ]
 Sheet = Annotated[
     str, Meta(max_length=100, description="The sheet of a workbook. Defaults to the best match.")

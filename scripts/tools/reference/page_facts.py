@@ -12,6 +12,7 @@ from deskraft.api.core.routing.endpoint import MAX_LIMIT
 from deskraft.api.core.routing.user_filters import MAX_SEARCH_CHARACTERS
 from deskraft.api.core.views.people import FOLDED_LETTERS
 from deskraft.api.spaces.imports import schemas
+from deskraft.api.spaces.imports.reader.decoding import ENCODINGS
 from deskraft.api.spaces.imports.reader.table import DATE_FIELDS
 from deskraft.api.spaces.imports.reader.times import ORDERS
 from deskraft.api.spaces.spaces.closures import MAX_SPECIAL_LENGTH_DAYS
@@ -65,6 +66,7 @@ _FOR_ADMINISTRATORS: Facts = {
     "BOOKING_REPORT_CUTS": booking_report.BY,
     "DATE_FIELDS": DATE_FIELDS,
     "DATE_ORDERS": ORDERS,
+    "ENCODINGS": ENCODINGS,
     "FACTOR_POLICIES": get_args(RequiredOf),
     "FIELD_KINDS": get_args(FieldKind),
     "FIRST_LOG_INS": get_args(FirstLogIn),

@@ -1,54 +1,45 @@
-"""Detects the encoding of a text file.
+"""Turns the bytes of a text file into text, or asks for its encoding.
 
-Unicode encodings are detected reliably. For legacy encodings, statistical detection fails on a small table with only a few
-non-ASCII names. The common Russian and Western code pages are therefore tried first, by checking whether the decoded words are
-plausibly spelled. charset-normalizer decides only if none of them fits.
+No detector reads every file: `O’Brien` can come back as `OíBrien` without any flag. So only intact Unicode,
+and the detector's own guess of Russian or Western European, are taken without a question.
 """
 
 from __future__ import annotations
 
 import codecs
 import re
-from itertools import islice
 
-from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
 
-_MARKS = (
-    # Must come before UTF-16, because the UTF-32 LE BOM starts with the UTF-16 LE BOM.
-    (codecs.BOM_UTF32_LE, "utf-32"),
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-    (codecs.BOM_UTF8, "utf-8"),
+ENCODING_QUESTION = "encoding"
+ENCODINGS = (
+    *(f"windows-{number}" for number in range(1250, 1259)),
+    *("cp874", "cp932", "cp936", "cp949", "cp950"),  # The Asian code pages of Windows.
+    *("cp850", "cp866", "koi8-r", "mac-cyrillic", "mac-roman"),
+    *("utf-8", "utf-16", "utf-16-be"),
 )
-# The code pages that Excel uses on Windows, DOS and Mac. On a tie, the earlier entry wins.
-_CODE_PAGES = (
-    "windows-1251", "windows-1252", "cp866", "koi8-r", "mac-cyrillic", "windows-1250", "cp850", "mac-roman",
-)  # fmt: skip
 
+_TRUSTED_GUESSES = ("windows-1251", "windows-1252", "iso-8859-1", "iso-8859-15")
 _NO_CHARACTER_SETS = ("idna", "punycode", "unicode-escape", "raw-unicode-escape", "utf-7")
-_SAMPLE_BYTES = 64 * 1024
-_SAMPLE_WORDS = 2000
-_WORD = re.compile(rb"(?<![A-Za-z])[A-Za-z]*[\x80-\xff][A-Za-z\x80-\xff]*")
-_PUNCTUATION = re.compile("[\xa0«»–—№…“”„’€°§²·•×]")
-_LATIN = "A-Za-zÀ-ÖØ-öø-ſ"
-_SPELLING = re.compile(f"(?![ЪЫЬъыь])[А-яЁё]+|(?=.*[A-Za-z])(?!.*[^A-Za-z]{{4}})[{_LATIN}]+|[{_LATIN}]")
-_MISPLACED = re.compile(r"[^\W\d][«»“”„€°§•…][^\W\d]")
-# Maps Ukrainian and Belarusian letters to Russian ones for the spelling check. Only windows-1251 has all of them.
-_UKRAINIAN = str.maketrans("ІіЇїЄєЎўҐґ", "ИиИиЕеУуГг")
+_SAMPLE_CHARACTERS = 64 * 1024
+_NAME_CHARACTERS = 40  # The most characters of a name that the question quotes.
 _BINARY = re.compile("[\x00-\x08\x0e-\x19]")
+_CELL = re.compile(r'[^,;|"\t]+')
 
 
-def decode(data: bytes, encoding: str = "") -> tuple[str, str]:
-    """Decode a file and return its text and encoding name. The encoding is detected unless it is given. Raises `LineError`."""
-    encoding = encoding or _detect(data)
+def decode(data: bytes, encoding: str = "", answer: str = "") -> tuple[str, str]:
+    """Return the text of a file and the name of its encoding. Raises `LineError`.
+
+    `encoding` always applies. `answer` may be saved from an earlier file, so it does not apply to Unicode.
+    """
+    encoding = encoding or _encoding_of(data, answer)
     try:
         text = data.decode(encoding)
     except UnicodeDecodeError as error:
         line = data[: error.start].decode(encoding, "replace").count("\n") + 1
         detail = f"this line is not valid {encoding}: save the file again as CSV in UTF-8"
         raise LineError(line, "wrong-encoding", detail, encoding) from None
-    if len(_BINARY.findall(text[:_SAMPLE_BYTES])) * 50 > min(len(text), _SAMPLE_BYTES):
+    if _is_binary(text):
         raise unsupported_file()
     return text, encoding
 
@@ -67,44 +58,49 @@ def unsupported_file() -> LineError:
     return LineError(1, "unsupported-file", detail)
 
 
-def _detect(data: bytes) -> str:
-    for mark, encoding in _MARKS:
-        if data.startswith(mark):
-            return encoding
-    # Detect UTF-16 without a BOM by its high bytes, which are 0 for Latin letters and 4 for Cyrillic.
-    for high, encoding in ((data[1:200:2], "utf-16-le"), (data[0:200:2], "utf-16-be")):
-        if (high.count(0) + high.count(4)) * 2 > len(high):
-            return encoding
-    text = data.decode("utf-8", "replace")
-    broken = text.count("\ufffd") - data.count("\ufffd".encode())
-    intact = len(text) - len(text.encode("ascii", "ignore")) - broken
-    # Treat mostly valid UTF-8 as UTF-8, so that a damaged file is rejected instead of decoded with a wrong code page.
-    if intact >= broken:
+def _encoding_of(data: bytes, answer: str) -> str:
+    from bs4.dammit import UnicodeDammit
+
+    result = UnicodeDammit(data, user_encodings=["utf-8"])
+    used = result.original_encoding or ""
+    guess = (result.detector.chardet_encoding or "").lower()
+    if mark := result.detector.sniffed_encoding:
+        return mark
+    # UTF-16 without a mark can be valid UTF-8 that is full of control characters.
+    is_text = not _is_binary(result.unicode_markup or "")
+    if not data or (is_text and used == "utf-8" and not result.contains_replacement_characters):
         return "utf-8"
-    return _code_page(data)
+    if guess == "utf-8":
+        return guess
+    if is_encoding(answer):
+        return answer
+    if is_text and used == guess and guess in _TRUSTED_GUESSES:
+        return guess
+    raise _question(data, guess)
 
 
-def _code_page(data: bytes) -> str:
-    words = [match[0] for match in islice(_WORD.finditer(data), _SAMPLE_WORDS)]
-    misspelt = {name: sum(not _is_plausible(word, name) for word in words) for name in _CODE_PAGES}
-    best = min(_CODE_PAGES, key=misspelt.__getitem__)
-    if misspelt[best] * 2 <= len(words):
-        return best
-    from charset_normalizer import from_bytes
-
-    detected = from_bytes(data).best()
-    if detected is None:
-        raise unsupported_file()
-    return detected.encoding.replace("_", "-")
+def _is_binary(text: str) -> bool:
+    sample = text[:_SAMPLE_CHARACTERS]
+    return len(_BINARY.findall(sample)) * 50 > len(sample)
 
 
-def _is_plausible(data: bytes, code_page: str) -> bool:
-    """Return whether the bytes decode to plausible words in this code page: one script per word, with normal capitalisation."""
-    text = data.decode(code_page, "replace")
-    if code_page == "windows-1251":
-        text = text.translate(_UKRAINIAN)
-    return not _MISPLACED.search(text) and all(
-        word.isascii()
-        or (_SPELLING.fullmatch(word) and (word[1:] == word[1:].lower() or word.replace("ß", "").isupper()))
-        for word in _PUNCTUATION.split(text)
-    )
+def _question(data: bytes, guess: str) -> LineError:
+    """Return the question about the encoding, with the names that each choice would give."""
+    texts = (data.decode(name, "replace") for name in ENCODINGS)
+    if all(_is_binary(text) or "\ufffd" in text for text in texts):
+        return unsupported_file()
+    choices = sorted(ENCODINGS, key=lambda name: name != guess)
+    samples = [_first_and_last_name(data.decode(name, "replace")) for name in choices]
+    detail = "the file's encoding is unclear: choose the one in which the names read correctly"
+    error = LineError(1, "unclear-encoding", detail, samples[0]).asking(ENCODING_QUESTION, *choices)
+    error.samples = samples
+    return error
+
+
+def _first_and_last_name(text: str) -> str:
+    """Return the first and the last cell that is not ASCII. The first line counts only if no other has one."""
+    heading, *rows = text.splitlines() or [""]
+    lines = [row for row in rows if not row.isascii()] or [heading]
+    cells = [cell for line in (lines[0], lines[-1]) for cell in _CELL.findall(line) if not cell.isascii()]
+    names = dict.fromkeys(shortened(cell.strip()[:_NAME_CHARACTERS]) for cell in cells[:1] + cells[-1:])
+    return " … ".join(names)

@@ -29,6 +29,7 @@ class LineError(ValueError):
         self.question = ""
         self.about = ""
         self.choices: list[str] = []
+        self.samples: list[str] = []
 
     def asking(self, question: str, *choices: str) -> LineError:
         """Attach a question and its choices to this error, and return the error. The client can resolve it by retrying with
@@ -48,6 +49,7 @@ class LineError(ValueError):
             question=self.question,
             choices=self.choices,
             about=self.about or UNSET,
+            samples=self.samples or UNSET,
         )
 
 

@@ -22,23 +22,55 @@ def starts(*cells, **options):
     return [start_of(row).isoformat(timespec="minutes") for row in read_table(text, "bookings", **options)[1]]
 
 
+def list_of(*names):
+    return "login;name\r\n" + "".join(f"user{at};{name}\r\n" for at, name in enumerate(names))
+
+
+def names_in(data, **options):
+    return [row.get("display_name") for row in read_table(data, **options)[1]]
+
+
 @pytest.mark.parametrize(
-    ("name", "encoding"),
+    ("names", "encoding"),
     [
-        *(
-            ("Олег Ёлкин", each)
-            for each in ("utf-8", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "windows-1251")
-        ),
-        *(("Олег Жуков", each) for each in ("cp866", "koi8-r", "mac-cyrillic")),
-        *((each, "windows-1251") for each in ("Б7", "Стол №1", "ИВАНОВ И.И.", "«Ромашка» – Ltd")),
-        *((each, "windows-1252") for each in ("Jürgen Weiß", "Özil", "René O’Neil", "Größe", "Ü1")),
-        ("Jürgen Müller", "cp850"),
-        ("Łukasz Żak", "windows-1250"),
+        *((["Олег Ёлкин", "Dvořák"], name) for name in ("utf-8", "utf-8-sig", "utf-16", "utf-32")),
+        (["Иван Юдин", "Мария Петрова"], "windows-1251"),
+        (["ИВАНОВ ПЁТР ИЛЬИЧ", "СМИРНОВА АННА ОЛЕГОВНА"], "windows-1251"),
+        (["Jürgen Müller", "Jörg Weiß", "Käthe Schäfer", "Sören Köhler", "Günther Böhm"] * 5, "windows-1252"),
     ],
 )
-def test_file_encoding_is_detected_from_a_single_non_ascii_name(name, encoding):
-    table, (row,) = read_table(f"login;name\r\nsomebody;{name}\r\n".encode(encoding))
-    assert (row.get("display_name"), table.reading().encoding) == (name, encoding)
+def test_unicode_russian_and_western_files_are_read_without_a_question(names, encoding):
+    assert names_in(list_of(*names).encode(encoding)) == names
+
+
+@pytest.mark.parametrize(
+    ("names", "encoding"),
+    [
+        (["Ondřej Dvořák", "Ann Lee", "Věra Procházková"], "windows-1250"),
+        (["Ayşe Yılmaz", "Barış Öztürk"], "windows-1254"),
+        (["Олег Жуков", "Анна Орлова"], "cp866"),
+        (["Олег Жуков", "Анна Орлова"], "koi8-r"),
+        (["Олег Жуков", "Анна Орлова"], "utf-16-be"),
+    ],
+)
+def test_other_encoding_is_a_question_that_shows_the_first_and_last_name(names, encoding):
+    data = list_of(*names).encode(encoding)
+    with pytest.raises(LineError) as refusal:
+        read_table(data)
+    question = refusal.value.view()
+    assert (question.code, question.question) == ("unclear-encoding", "encoding")
+    assert dict(zip(question.choices, question.samples, strict=True))[encoding] == f"{names[0]} … {names[-1]}"
+    assert names_in(data, answers={"encoding": encoding}) == names
+
+
+def test_saved_answer_about_the_encoding_does_not_garble_a_later_unicode_file():
+    assert names_in(list_of("Dvořák").encode(), answers={"encoding": "windows-1250"}) == ["Dvořák"]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+def test_damaged_utf_8_is_refused_with_its_line(encoding):
+    data = list_of(*["Jürgen Müller"] * 20).encode(encoding) + "joerg;Jörg\r\n".encode("cp1252")
+    assert reader_refusal(data) == (22, "wrong-encoding")
 
 
 def test_explicit_encoding_is_used():
