@@ -232,7 +232,7 @@ def ensure_recovery_key(secret_file: Path, path: Path) -> None:
     if Keyring.load(secret_file).backup_keys:
         return
     if path.exists():
-        key = RecoveryKey.from_text(path.read_text(encoding="utf-8"))
+        key = RecoveryKey.from_text(path.read_text(encoding="utf-8-sig"))
     else:
         key = RecoveryKey.generate()
         write_private(path, f"{key.text}\n".encode())

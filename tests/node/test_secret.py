@@ -149,3 +149,13 @@ def test_missing_non_regular_or_binary_secret_file_is_refused(tmp_path: Path) ->
     (tmp_path / "binary").chmod(0o600)
     with pytest.raises(SecretError, match="not UTF-8 text"):
         Keyring.load(tmp_path / "binary")
+
+
+@pytest.mark.parametrize("first", ["# The production secret, rotated in January", "", "  # A note"])
+def test_byte_order_mark_before_comment_or_blank_is_refused_with_the_cure(tmp_path: Path, first: str) -> None:
+    with pytest.raises(SecretError, match=r"byte order mark.*sed -i 1d"):
+        Keyring.load(_file(tmp_path, f"\ufeff{first}\n{OLD}\n"))
+
+
+def test_byte_order_mark_before_secret_stays_part_of_that_secret(tmp_path: Path) -> None:
+    assert Keyring.load(_file(tmp_path, f"\ufeff{OLD}\n")).kids == Keyring([f"\ufeff{OLD}"]).kids

@@ -31,7 +31,7 @@ def new_password() -> str:
     if sys.stdin.isatty():
         typed: str = click.prompt("New password", hide_input=True, confirmation_prompt=True, err=True)
         return typed
-    line = sys.stdin.readline().rstrip("\r\n")
+    line = context.piped_line()
     if not line:
         raise click.UsageError(f"no new password: type it, pipe it in, or set {NEW_PASSWORD_ENV}")
     return line
