@@ -78,7 +78,7 @@ class Passes:
     async def grant(
         self,
         amount: float,
-        unit: PassUnit = "day",
+        unit: PassUnit | None = None,
         *,
         user_id: str = "",
         group_id: str = "",
@@ -94,6 +94,7 @@ class Passes:
         """Grant passes to a person or a group. Repeating the call with the same `key` grants them only once. Raises Refused:
         "pass-expired", "has-plan".
 
+        Without a `unit`, the passes are desk days, or else the only unit that the holder can spend.
         `valid_until` is the last booking date that the passes can pay for, and `expires_on` is the last date on which they can be spent.
         `repeat` starts a monthly plan, or changes the amount of the existing plan from its next renewal. With
         `pays_for="own-month"`, each month pays for its own dates. `renews_on` is the first renewal, at most a month ahead.
@@ -115,7 +116,7 @@ class Passes:
         return await self._client.send("POST", _ALL, body, LedgerLineView, key=key)
 
     async def preview_plan_change(
-        self, unit: PassUnit, amount: float = 0, *, user_id: str = "", group_id: str = ""
+        self, unit: PassUnit | None, amount: float = 0, *, user_id: str = "", group_id: str = ""
     ) -> PlanChangeView:
         """Return the later bookings that a plan has paid for, and what a new `amount` would not cover. 0 stands for a stop."""
         query = _given(unit=unit, amount=str(amount), user_id=user_id, group_id=group_id)
@@ -131,7 +132,7 @@ class Passes:
     async def correct(
         self,
         amount: float,
-        unit: PassUnit = "day",
+        unit: PassUnit | None = None,
         *,
         reason: str,
         user_id: str = "",

@@ -9,6 +9,8 @@ from msgspec import Meta, Struct
 from deskraft.wire.fields import known
 from deskraft.wire.problems import LineView, ReadingView
 
+KEEP_BOTH = "both"  # The answer that lets a member keep a stored desk beside an imported one.
+
 
 class RowView(Struct, frozen=True):
     """One row of an import, by field: the values as they would be stored or, for a skipped row, as they are in the file."""

@@ -133,3 +133,20 @@ async def test_large_history_import_shows_progress_and_resumes_after_stop(node, 
     await expect(form).to_contain_text("Imported.", timeout=60_000)
     await expect(form.locator("[data-count=added]")).to_contain_text(re.compile("1,?000"))
     assert node.replica.state.archive.mark.rows == 1_100
+
+
+async def test_unclear_encoding_is_chosen_by_the_names_that_it_gives(node, page):
+    await open_admin_view(page, "tables")
+    form = page.locator(".table-import")
+    await form.locator("[name=what]").select_option("people")
+    table = "login;name\nondrej;Ondřej Dvořák\nvera;Věra Procházková\n".encode("cp1250")
+    await form.locator("[name=file]").set_input_files(
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": table}
+    )
+    await form.get_by_role("button", name="Check the file").click()
+    await page.set_viewport_size({"width": 390, "height": 800})
+    await form.locator("[name=answer-encoding]").select_option(
+        label="Ondřej Dvořák … Věra Procházková (windows-1250)"
+    )
+    await expect(form.locator("tr[data-action=added]").first).to_contain_text("Ondřej Dvořák")
+    await assert_no_sideways_scroll(page)

@@ -107,21 +107,25 @@ def test_ambiguous_import_row_prompts_on_terminal_or_else_prints_option_to_resol
     assert node.asked(IMPORT)[-1].body["answers"] == {"line-2": "skip"}
 
 
-def test_assumed_unit_is_a_question_on_a_terminal_and_a_warning_in_a_script(
+def test_unclear_encoding_shows_names_and_is_asked_in_a_terminal_and_explained_to_a_script(
     deskraft: Shell, node: FakeNode, tmp_path: Path, monkeypatch
 ) -> None:
     file = tmp_path / "a.csv"
-    file.write_text("login,Hours\nann,10\n", encoding="utf-8")
-    route = "POST /api/v1/admin/passes/import"
-    warned = ok(
-        NOTHING | {"warnings": [WRONG[0] | {"question": "plain-unit", "choices": ["room_hour", "desk_hour"]}]}
-    )
-    node.on(route, warned, warned, ok(NOTHING))
-    assert "[--answer plain-unit=room_hour|desk_hour]" in deskraft("import", "passes", str(file)).stderr
-    monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.is_interactive", lambda: True)
-    assert deskraft("import", "passes", str(file), typed="desk_hour\n").exit_code == 0
-    _, trial, final = node.asked(route)
-    assert (trial.query["dry_run"], final.body["answers"]) == ("true", {"plain-unit": "desk_hour"})
+    file.write_text("seat\nDvořák\n", encoding="cp1250")
+    question = WRONG[0] | {
+        "code": "unclear-encoding",
+        "question": "encoding",
+        "choices": ["windows-1252", "windows-1250"],
+        "samples": ["Dvoøák", "Dvořák"],
+    }
+    refusal = problem(422, "import-refused", lines=[question])
+    node.on(IMPORT, refusal, refusal, ok(NOTHING))
+    script = deskraft("import", "seats", str(file))
+    assert script.exit_code == 1
+    assert "windows-1250  Dvořák" in script.stderr and "--encoding" in script.stderr
+    monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.can_prompt", bool)
+    assert "Dvořák" in deskraft("import", "seats", str(file), typed="windows-1250\n").stderr
+    assert node.asked(IMPORT)[-1].body["answers"] == {"encoding": "windows-1250"}
 
 
 def test_export_writes_private_csv_with_bom_or_xlsx(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:

@@ -24,6 +24,7 @@ from deskraft.statemachine.spaces.spaces.model import SeatDetails, SeatRevised
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, NOW_CELL
 from tests.search_length import examples
 from tests.statemachine.support.bookings import import_item, import_result, world_for_imports
+from tests.statemachine.support.passes import world_with_passes
 from tests.statemachine.support.worlds import assert_valid_and_restorable, send_as
 
 
@@ -186,3 +187,13 @@ def test_import_never_double_books_seat(rows: list[tuple[str, str, int]]) -> Non
     assert outcome.ok == (len(places) == len(rows))
     assert len(world.state.bookings.by_id) == (len(rows) if outcome.ok else 0)
     assert_valid_and_restorable(world)
+
+
+def test_only_bookings_that_are_named_as_paid_need_no_pass() -> None:
+    world = world_with_passes()
+    items = (import_item(world, "ann", 1), import_item(world, "bob", 2, "A2"))
+    paid_ids = tuple(item.want.booking_id for item in items)
+    refusal = send_as(world, ImportBookings(items, paid_ids=paid_ids[:1]))
+    assert refusal.result.refused == ((1, "no-pass"),)
+    assert send_as(world, ImportBookings(items, paid_ids=paid_ids * 2)).code == "malformed"
+    assert send_as(world, ImportBookings(items, paid_ids=paid_ids)).ok

@@ -41,7 +41,7 @@ async def preview_change(state: State, key: AccountKey, amount: int, now_ms: int
     account = _current(state, key, now_ms)
     plan = account.plan
     if plan is None or not advances.between(account, plan.renews_on, LAST_DATE):
-        return PlanChangeView(items=[], count=0, not_covered=0)
+        return PlanChangeView(items=[], count=0, not_covered=0, unit=key.unit)
     promised = advances.promised(state, replace(account, plan=replace(plan, amount=amount)))
     not_covered = advances.total(account, plan.renews_on, LAST_DATE) - sum(promised.values())
     drawn: Counter[tuple[int, str, str, str]] = Counter()
@@ -56,7 +56,7 @@ async def preview_change(state: State, key: AccountKey, amount: int, now_ms: int
         person = person_view(user) if user is not None and user.login_key else None
         local_date = date.fromordinal(day).isoformat()
         items.append(DrawnBookingView(booking_id, person, space_id, local_date, in_units(key.unit, total)))
-    return PlanChangeView(items, len(drawn), in_units(key.unit, not_covered))
+    return PlanChangeView(items, len(drawn), in_units(key.unit, not_covered), key.unit)
 
 
 def check_renewal_kept(state: State, key: AccountKey, renews_on: date, now_ms: int) -> None:

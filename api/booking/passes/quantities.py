@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import NamedTuple
+from collections.abc import Callable, Sequence
 
 from deskraft.api.booking.passes.amounts import stored_amount
 from deskraft.api.spaces.imports.reader.columns import names_plain_hours, remark_of
@@ -11,6 +11,7 @@ from deskraft.api.spaces.imports.reader.errors import LineError, shortened
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.booking.passes.units import UNITS, Unit
+from deskraft.wire.passes import TYPED_AMOUNT
 
 # This is not the question `unit`, because programs that answer that one rely on plain amounts keeping their unit.
 PLAIN_UNIT_QUESTION = "plain-unit"
@@ -21,16 +22,7 @@ _AMOUNT_FIELDS = {
     "room_hours": "room_hour",
     "desk_hours": "desk_hour",
 }  # Maps each amount column to the unit that it implies.
-# Reject numbers with exactly three decimals, such as 1,000, because the mark could be a thousands separator.
-_QUANTITY = re.compile(r"(?P<number>\d{1,9}(?:[.,](?!\d{3}(?!\d))\d{0,20})?|[.,]\d{1,2}) ?(?P<unit>\D*)")
-
-
-class Quantity(NamedTuple):
-    """A stored amount. If its unit is only assumed, `choices` has the units that it could be, the assumed one first."""
-
-    unit: Unit
-    amount: int
-    choices: tuple[Unit, ...]
+_QUANTITY = re.compile(rf"(?P<number>{TYPED_AMOUNT}) ?(?P<unit>\D*)")
 
 
 def amount_columns(row: Row) -> list[str]:
@@ -38,25 +30,27 @@ def amount_columns(row: Row) -> list[str]:
     return [name for name in _AMOUNT_FIELDS if row.get(name) and not meaning("holder", row.get(name))]
 
 
-def quantity_of(row: Row, column: str, *, sells_desk_hours: bool) -> Quantity:
-    """Read an amount. Raises `LineError`.
+def quantity_of(row: Row, column: str, choose: Callable[[Sequence[Unit]], list[Unit]]) -> tuple[Unit, int]:
+    """Read a cell's unit and stored amount. Raises `LineError`.
 
-    Plain hours are room hours, and a plain number is days. Where desk hours are sold, the answer to `plain-unit` decides.
+    If the table leaves the unit open, the answer to `plain-unit` decides, or else `choose` narrows it down.
     """
     match = _QUANTITY.fullmatch(row.get(column))
     if match is None or (match["unit"] and meaning("pass_unit", match["unit"]) is None):
         raise _invalid_amount(row, column)
     choices = _possible_units(row, column, match["unit"])
-    if not (sells_desk_hours and _may_hold_desk_hours(row, column)):
+    if not _may_hold_desk_hours(row, column):
         choices = choices[:1]
-    choices = tuple(unit for unit in choices if unit == row.answer(PLAIN_UNIT_QUESTION)) or choices
+    answered = [unit for unit in choices if unit == row.answer(PLAIN_UNIT_QUESTION)]
+    unit, *others = answered or choose(choices)
+    if others:
+        labels = " or ".join(f"{UNITS[choice].label}s" for choice in (unit, *others))
+        detail = f"the table does not say what this amount pays for: choose {labels}"
+        raise row.error(column, "unit-missing", detail).asking(PLAIN_UNIT_QUESTION, unit, *others)
     try:
-        amount = stored_amount(choices[0], float(match["number"].replace(",", ".")))
+        return unit, stored_amount(unit, float(match["number"].replace(",", ".")))
     except ValueError:
-        error = _invalid_amount(row, column)
-        could_be_hours = "day" in choices and len(choices) > 1
-        raise (error.asking(PLAIN_UNIT_QUESTION, *choices) if could_be_hours else error) from None
-    return Quantity(choices[0], amount, choices if len(choices) > 1 else ())
+        raise _invalid_amount(row, column) from None
 
 
 def _possible_units(row: Row, column: str, cell_unit: str) -> tuple[Unit, ...]:

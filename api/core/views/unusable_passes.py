@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy
@@ -26,15 +26,14 @@ class Spending:
         }
         self._cache: dict[object, set[Unit]] = {}
 
-    def has_hourly_desks(self) -> bool:
-        """Return whether the policy of any space, group or user prices desks by the hour."""
-        spaces = [rules for rules in self._rules.values() if not rules.retired]
-        own_limits = self._state.accounts.own_limits.values()
-        return (
-            any(rules.policy.desks_by_hour for rules in spaces)
-            or any(entry.policy.desks_by_hour for rules in spaces for entry in rules.group_policies)
-            or any(entry.policy.desks_by_hour for limits in own_limits for entry in limits.policies)
-        )
+    def choose_unit(self, user_id: str, group_id: str, candidates: Sequence[Unit]) -> list[Unit]:
+        """Return the unit of an amount that names none, or several units if staff must choose.
+
+        The first candidate applies if the holder can spend it, or is not yet charged in any candidate.
+        """
+        charged: set[Unit] = set().union(*self._units_of_spenders(AccountKey(user_id, group_id, "day")))
+        spendable = [unit for unit in candidates if unit in charged]
+        return [candidates[0]] if candidates[0] in charged or not spendable else spendable
 
     def is_unusable(self, key: AccountKey) -> bool:
         """Return whether no space charges the holder in this unit.

@@ -12,13 +12,14 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.api.spaces.imports import stored_places
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.plans import Ledger, Plan, reason_to_skip
 from deskraft.api.spaces.imports.reader.errors import shortened
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.times import parse
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
-from deskraft.statemachine.booking.assignments import days
+from deskraft.statemachine.booking.assignments import admission, days
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
     NO_END,
@@ -28,6 +29,7 @@ from deskraft.statemachine.booking.assignments.model import (
     ImportAssignments,
     NewAssignment,
 )
+from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import MAX_COMING_RELEASES
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -66,6 +68,7 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
     ledger = Ledger()
     items = []
     spaces: dict[str, Space] = {}
+    checked_seats: set[tuple[str, str]] = set()
 
     def take(row: Row) -> None:
         row = ledger.with_full_name(row, "login")
@@ -113,10 +116,13 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
             raise row.error("until", "ends-before-start", "the last date is before the first")
         released = days.within(_released(row), max(first, today), last)
         new = NewAssignment(uuid7(now_ms), space.id, seat_id, user.id, first, last, _weekdays(row), released)
-        items.append(new)
         terms = first, last, new.weekdays
         same = next((old for old in stored if (old.first_day, old.last_day, old.weekdays) == terms), None)
-        if same is not None:
+        if same is None:
+            stored_places.check_assignment(state, row, ledger.second_desks, new, today, now_ms)
+            _check_bookings(state, row, new, checked_seats, now_ms)
+        else:
+            ledger.second_desks.listed.add(same.id)
             ledger.match_metadata(id=same.id)
             if "released" in row.cells and released != days.within(same.released, max(first, today), last):
                 detail = "the fixed desk exists already, and an import does not change the days that are given away"
@@ -127,6 +133,7 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
             )
         if directory.is_overridden(state, row):
             ledger.ignore(row, "space")
+        items.append(new)
         spaces[space.id] = space
         values = {
             "space": space.id,
@@ -144,6 +151,18 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
     return Plan(
         ImportAssignments(tuple(items), zones, tuple(space.revision for space in spaces.values())), ledger
     )
+
+
+def _check_bookings(
+    state: State, row: Row, new: NewAssignment, checked_seats: set[tuple[str, str]], now_ms: int
+) -> None:
+    """Raise `LineError` with the first booking in the way. To bound the work, only a seat's first row is checked here."""
+    if (new.space_id, new.seat_id) in checked_seats:
+        return
+    checked_seats.add((new.space_id, new.seat_id))
+    offsets = offsets_of(zone_of(state.spaces.by_id[new.space_id].timezone))
+    if bookings := admission.bookings_in_the_way(state, ApplyContext(state.index, now_ms), new, offsets):
+        raise stored_places.taken_error(state, row, bookings[0])
 
 
 def _is_meant(row: Row, assignment: Assignment) -> bool:

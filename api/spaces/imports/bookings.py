@@ -20,7 +20,7 @@ from deskraft.api.core.local_time import (
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.serializers import Status
-from deskraft.api.spaces.imports import attendees, whole_days
+from deskraft.api.spaces.imports import attendees, stored_places, whole_days
 from deskraft.api.spaces.imports.booking_warnings import NAME_FIELDS, check_corrections, check_names
 from deskraft.api.spaces.imports.directory import Directory, user_by_address
 from deskraft.api.spaces.imports.plans import Ledger, Plan
@@ -29,8 +29,9 @@ from deskraft.api.spaces.imports.reader.errors import LineError, shortened
 from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.times import Clock, parse, split_range
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.spaces.imports.stored_places import local_text
 from deskraft.statemachine.accounts.users.model import User
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
@@ -66,6 +67,7 @@ def plan_bookings(
     ledger = Ledger()
     items: list[BookFor] = []
     meetings: list[ImportedMeeting] = []
+    paid_ids: list[str] = []
 
     def take(row: Row) -> None:
         row = ledger.with_full_name(row, "who")
@@ -92,6 +94,8 @@ def plan_bookings(
     def take_timed(row: Row, status: str | None) -> None:
         starts = start_of(row)
         has_begun = _has_begun(state, row, directory, starts, now_ms)
+        if has_begun and "id" in row.metadata:
+            ledger.second_desks.listed.add(row.metadata["id"])
         if (has_begun and take_past is None) or (not has_begun and status == "completed"):
             ledger.skip(row, "past")
             return
@@ -110,10 +114,17 @@ def plan_bookings(
             items.append(item)
             meetings.extend(filter(None, planned[1:]))
             if not paid and Tariff(state, item.user_id, item.want.space_id).unit_of(item.want.seat_id):
-                ledger.omissions.add("passes-charged", row.line, state.accounts.users[item.user_id].login)
+                note_charge(row, item)
         _warn_of_spare_times(row, starts, ledger)
         if directory.is_overridden(state, row):
             ledger.ignore(row, "space")
+
+    def note_charge(row: Row, item: BookFor) -> None:
+        # The payment of a booking that this cluster knows was refunded or used here.
+        if row.flag("passes_paid") and row.metadata.get("id") not in state.bookings.by_id:
+            paid_ids.append(item.want.booking_id)
+        else:
+            ledger.omissions.add("passes-charged", row.line, state.accounts.users[item.user_id].login)
 
     for row in rows:
         errors = len(ledger.errors)
@@ -121,7 +132,8 @@ def plan_bookings(
         if len(ledger.errors) > errors and take_past is None and _is_past_in_any_reading(row, now_ms):
             del ledger.errors[errors:]
             ledger.skip(row, "past")
-    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings), paid=paid), ledger)
+    command = ImportBookings(tuple(items), meetings=tuple(meetings), paid=paid, paid_ids=tuple(paid_ids))
+    return Plan(command, ledger)
 
 
 def status_of(row: Row) -> str | None:
@@ -389,20 +401,19 @@ def _booking(
     values = {name: text for name, text in values.items() if text}
     if stored := stored_booking(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
         check_corrections(state, row, directory, ledger, stored, note)
+        ledger.second_desks.listed.add(stored.id)
         ledger.settled.append(RowView(row.line, UNCHANGED, values))
         ledger.as_guests += bool(guest)
         return None
     # The `created` cell is used only if the start date has no year.
     if parse(row.get("starts") or row.get("date")):
         ledger.ignore(row, "created")
-    if (moved := state.bookings.by_id.get(row.metadata.get("id", ""))) and moved.status in LIVE:
-        before = f"{moved.seat_id}, {local_text(state.spaces.by_id[moved.space_id], moved.start_cell)}"
-        detail = f"this is added as a new booking, and the one with its id stays: {before}"
-        ledger.warn(row, "", "booking-not-moved", detail, before)
     ledger.match_metadata(checked_in="no")
     slots = _slots(space, row, start_cell, end_cell)
     booking_id = uuid7(now_ms)
     user_id = user.id if user else ""
+    place = space.id, seat_id, start_cell, end_cell
+    stored_places.check_booking(state, row, ledger.second_desks, user_id, place, now_ms)
     is_room = state.spaces.is_room(space.id, seat_id)
     meeting = attendees.read(state, row, directory, ledger, booking_id, user_id, is_room=is_room)
     if meeting is not None:
@@ -444,8 +455,3 @@ def stored_booking(
         is_same = not row.get("login") and tidy(known_as).split() == name[:MAX_GUEST_CHARS].split()
         return booking if is_same else None
     return None
-
-
-def local_text(space: Space, cell: int) -> str:
-    """Format the start of a cell as "YYYY-MM-DD HH:MM" in the space's time zone."""
-    return f"{datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(space.timezone)):%Y-%m-%d %H:%M}"

@@ -26,7 +26,7 @@ from deskraft.api.spaces.imports.directory import seats_of
 from deskraft.api.spaces.imports.seats import cells_of
 from deskraft.node.archive.reader import scan
 from deskraft.statemachine.booking.bookings.history import is_checked_in
-from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -43,7 +43,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {
     ),
     "bookings": (
         "space_id", "seat_id", "starts_at", "ends_at", "status", "checked_in", "login", "guest", "note", "created_at", "id",
-        attendees.COLUMN,
+        attendees.COLUMN, "passes_paid",
     ),
     "assignments": assignments.COLUMNS,
     "closures": ("space_id", "first", "last", "opens", "closes", "reason"),
@@ -147,6 +147,7 @@ def _booking(state: State, booking: Booking, status: str, zones: dict[str, Any])
         instant_of_ms(booking.created_at_ms, zone).isoformat(),
         booking.id,
         attendees.cell_of(state, booking.id),
+        _yes(booking.status in LIVE and booking.id in state.passes.payments),
     )
 
 

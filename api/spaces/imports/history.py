@@ -11,7 +11,6 @@ from deskraft.api.spaces.imports.booking_warnings import NAME_FIELDS, check_corr
 from deskraft.api.spaces.imports.bookings import (
     cell_of,
     end_cell_of,
-    local_text,
     note_of,
     owner_of,
     stored_booking,
@@ -21,6 +20,7 @@ from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.times import Clock
+from deskraft.api.spaces.imports.stored_places import local_text
 from deskraft.statemachine.accounts.users.model import ERASED, User
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_GUEST_CHARS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY

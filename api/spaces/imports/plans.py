@@ -17,6 +17,7 @@ from deskraft.api.spaces.imports.reader.errors import LineError, shortened
 from deskraft.api.spaces.imports.reader.omissions import Omissions
 from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.reader.vocabulary import key_of, meaning
+from deskraft.api.spaces.imports.stored_places import SecondDesks
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.spaces.imports.model import ImportCommand, Imported
@@ -48,6 +49,7 @@ class Ledger:
     errors: list[LineView] = field(default_factory=list)
     warnings: list[LineView] = field(default_factory=list)
     omissions: Omissions = field(default_factory=Omissions)
+    second_desks: SecondDesks = field(default_factory=SecondDesks)
     as_guests: int = 0
     extra_rows: int = 0  # Additional items from file rows that expand into more than one item.
     # Names of the groups that the import creates, keyed by id.
@@ -163,6 +165,7 @@ class Ledger:
         self.errors += later.errors
         self.warnings += later.warnings
         self.omissions.extend(later.omissions)
+        self.second_desks.extend(later.second_desks)
         self.as_guests += later.as_guests
         self.extra_rows += later.extra_rows
 

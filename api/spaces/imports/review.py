@@ -42,6 +42,7 @@ from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.omissions import Omissions
 from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.seats import plan_seats
+from deskraft.api.spaces.imports.stored_places import SecondDesks
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.node.replica import Replica
 from deskraft.statemachine.booking.assignments.model import ImportAssignments
@@ -92,6 +93,7 @@ class Entry(msgspec.Struct, gc=False):
     end_cell: int = 0
     action: str = ADDED
     meeting: ImportedMeeting | None = None
+    is_paid: bool = False
 
 
 def fits_one_entry(command: ImportCommand | ImportAssignments) -> bool:
@@ -128,6 +130,7 @@ class Review:
         self.errors: list[LineView] = []
         self.warnings: list[LineView] = []
         self._omissions = Omissions()
+        self._second_desks = SecondDesks()
         self._shown: list[RowView] = []
         self._as_guests = 0
         self._staff_options = staff_options
@@ -168,6 +171,7 @@ class Review:
             self._trim()
             checked(len(rows))
             await asyncio.sleep(PAUSE_SECONDS)
+        self.errors += self._second_desks.questions(table)
         if self.what == "people":
             await self._plan_people(table)
 
@@ -256,6 +260,11 @@ class Review:
             part,
             tuple(entry.meeting for entry in entries if entry.meeting is not None),
             self._paid,
+            tuple(
+                entry.item.want.booking_id
+                for entry in entries
+                if isinstance(entry.item, BookFor) and entry.is_paid
+            ),
         )
         return command, sorted(entries, key=lambda each: isinstance(each.item, PastBooking))
 
@@ -415,6 +424,7 @@ class Review:
             entry = Entry(
                 row.line, item, want.start_cell, end_of(want), meeting=meetings.get(want.booking_id)
             )
+            entry.is_paid = want.booking_id in plan.command.paid_ids
             if actions[at] in (ADDED, "seat-taken") and not self._claim(
                 seat_name(want.space_id, want.seat_id), entry
             ):
@@ -455,6 +465,7 @@ class Review:
         self.errors += ledger.errors
         self.warnings += ledger.warnings
         self._omissions.extend(ledger.omissions)
+        self._second_desks.extend(ledger.second_desks)
         self._as_guests += ledger.as_guests
         self._extra_rows += ledger.extra_rows
         self._shown += ledger.settled

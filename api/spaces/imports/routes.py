@@ -111,7 +111,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         return await _reviewed(context, body, table, rows, staff_options, dry_run=dry_run)
     now_ms = context.services.replica.now_ms()
     directory = Directory(body.space_id)
-    plans = [await _in_turns(context, body, rows, directory, now_ms)]
+    plans = [_with_questions(await _in_turns(context, body, rows, directory, now_ms), table)]
     if dry_run:
         actions = check_rows(context, plans[0].command)
         return json_response(plans[0].ledger.preview(table, imports.summary(actions), actions), context.index)
@@ -120,7 +120,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     def command(state: State) -> ImportCommand | ImportAssignments:
         nonlocal fresh
         if not fresh:
-            plans[0] = _plan(state, body, rows, Directory(body.space_id), now_ms)
+            plans[0] = _with_questions(_plan(state, body, rows, Directory(body.space_id), now_ms), table)
         fresh = False
         if plans[0].ledger.errors:
             raise TableRefusedError(plans[0].ledger.errors, table.reading())
@@ -284,6 +284,12 @@ def _plan(state: State, body: ImportBody, rows: list[Row], directory: Directory,
     return plan_bookings(state, rows, directory, now_ms, paid=body.paid)
 
 
+def _with_questions(plan: Plan, table: Table) -> Plan:
+    """Add the questions that depend on all rows of the file."""
+    plan.ledger.errors += plan.ledger.second_desks.questions(table)
+    return plan
+
+
 async def _in_turns(
     context: RequestContext, body: ImportBody, rows: list[Row], directory: Directory, now_ms: int
 ) -> Plan:
@@ -296,12 +302,15 @@ async def _in_turns(
     ledger = Ledger()
     items: list[BookFor] = []
     meetings: list[ImportedMeeting] = []
+    paid_ids: list[str] = []
     async for first in paced(range(0, len(rows), BOOKINGS_A_TURN), 1 if len(rows) > BOOKINGS_A_TURN else 0):
         part = plan_bookings(
             replica.state, rows[first : first + BOOKINGS_A_TURN], directory, now_ms, paid=body.paid
         )
-        items += cast("ImportBookings", part.command).items
-        meetings += cast("ImportBookings", part.command).meetings
+        command = cast("ImportBookings", part.command)
+        items += command.items
+        meetings += command.meetings
+        paid_ids += command.paid_ids
         ledger.extend(part.ledger)
         # A multi-day row expands into several bookings, which can exceed the limit.
         if len(items) > MAX_IMPORTED:
@@ -309,4 +318,5 @@ async def _in_turns(
                 too_many_rows(ledger.sent[MAX_IMPORTED].line, MAX_IMPORTED, size_advice(body.what)).view()
             )
             break
-    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings), paid=body.paid), ledger)
+    command = ImportBookings(tuple(items), meetings=tuple(meetings), paid=body.paid, paid_ids=tuple(paid_ids))
+    return Plan(command, ledger)

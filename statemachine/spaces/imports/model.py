@@ -122,6 +122,7 @@ class ImportBookings(Record, frozen=True, tag=82):
     """Import all of these bookings, or none. A booking that already exists is left unchanged.
 
     Row numbers run through `items` and then through `history`. If `paid` is set, the bookings spend no passes.
+    Otherwise only the bookings of `paid_ids` spend none.
     """
 
     items: tuple[BookFor, ...]
@@ -129,6 +130,7 @@ class ImportBookings(Record, frozen=True, tag=82):
     part: JobPart | None = None
     meetings: tuple[ImportedMeeting, ...] = ()
     paid: bool = False
+    paid_ids: tuple[str, ...] = ()
 
 
 class ImportPeople(Record, frozen=True, tag=80):

@@ -430,7 +430,7 @@ def import_bookings(
     items = command.items
     past = command.history.bookings if command.history else ()
     ids = [*(row.want.booking_id for row in items), *(row.booking_id for row in past)]
-    if len(ids) > MAX_IMPORTED or len(set(ids)) < len(ids):
+    if len(ids) > MAX_IMPORTED or len(set(ids)) < len(ids) or len(command.paid_ids) > len(items):
         return context.refuse("malformed")
     if not (all(map(_is_item_valid, items)) and all(map(past_bookings.is_valid, past))):
         return context.refuse("malformed")
@@ -454,9 +454,10 @@ def import_bookings(
                 if result == ADDED
             ]
             past_bookings.enter(tables, context, command.history, new, meetings)
+        paid_ids = _paid_ids(command)
         for item, result in zip(items, results, strict=False):
             if result == ADDED:
-                booking = _enter(tables, context, actor_id, item, paid=command.paid)
+                booking = _enter(tables, context, actor_id, item, paid=item.want.booking_id in paid_ids)
                 if booking.id in meetings:
                     rooms.enter(tables, context, booking, meetings[booking.id])
     return _record_import(tables, context, actor_id, "bookings-imported", position, results, command.part)
@@ -471,6 +472,7 @@ def check_booking_rows(tables: Tables, context: ApplyContext, command: ImportBoo
     trial = Transaction(tables, context)  # Tracks the passes that earlier rows spend.
     meetings = {meeting.booking_id: meeting for meeting in command.meetings}
     invited: Counter[str] = Counter()  # Counts the attendees that earlier rows invite.
+    paid_ids = _paid_ids(command)
     for item in command.items:
         want = item.want
         if _is_there(tables, item):
@@ -492,7 +494,7 @@ def check_booking_rows(tables: Tables, context: ApplyContext, command: ImportBoo
             elif not placement.is_free(tables, want):
                 fault = placement.conflict_reason(tables, want)
             elif (
-                not command.paid
+                want.booking_id not in paid_ids
                 and (payer := payer_for(tables, context, "", item.user_id, want))
                 and payer.try_to_pay(trial, want.seat_id)
             ):
@@ -517,6 +519,11 @@ def check_booking_rows(tables: Tables, context: ApplyContext, command: ImportBoo
             insort(places, place)
         results.append(fault or ADDED)
     return results
+
+
+def _paid_ids(command: ImportBookings) -> set[str]:
+    """Return the ids of the bookings that were paid for elsewhere."""
+    return {item.want.booking_id for item in command.items} if command.paid else set(command.paid_ids)
 
 
 def _overlaps(places: list[tuple[int, int]], place: tuple[int, int]) -> bool:

@@ -23,7 +23,7 @@ What = Literal["people", "seats", "bookings", "closures", "passes", "assignments
 JobWhat = Literal["people", "seats", "bookings"]  # The tables that an import job takes.
 
 _SPACE = (
-    "space_id, space, coworking, schedule, area, коворкинг, пространство, площадка, планировщик, корпус, "
+    "space_id, space, coworking, schedule, area, site, коворкинг, пространство, площадка, планировщик, корпус, "
     "terminplan, bereich, @history.column.space"
 )
 _SEAT = (
@@ -138,6 +138,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "status": f"{_STATUS}, booking status, статус брони, статус бронирования, @history.column.status",
         "approval": "approval status, статус утверждения, genehmigungsstatus",
         "cancelled": _CANCELLED,
+        "passes_paid": "passes paid",
         "login": _LOGIN,
         "email": EMAIL,
         "guest": "guest, guest name, гость, имя гостя, gast",

@@ -15,6 +15,30 @@ export const DATE_FIELDS = [
   "left_on",
 ];
 export const DATE_ORDERS = ["dmy", "mdy", "ymd"];
+export const ENCODINGS = [
+  "windows-1250",
+  "windows-1251",
+  "windows-1252",
+  "windows-1253",
+  "windows-1254",
+  "windows-1255",
+  "windows-1256",
+  "windows-1257",
+  "windows-1258",
+  "cp874",
+  "cp932",
+  "cp936",
+  "cp949",
+  "cp950",
+  "cp850",
+  "cp866",
+  "koi8-r",
+  "mac-cyrillic",
+  "mac-roman",
+  "utf-8",
+  "utf-16",
+  "utf-16-be",
+];
 export const FACTOR_POLICIES = ["nobody", "admins", "staff", "everybody"];
 export const FIELD_KINDS = ["flag", "number", "choice"];
 export const FIRST_LOG_INS = ["by-registration", "create", "approve"];

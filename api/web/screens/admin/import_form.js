@@ -11,7 +11,7 @@ import { button, toast } from "../../lib/ui.js";
 import { check, field, t, whenChanged } from "./forms.js";
 import { ImportJob, isLarge, needsJob } from "./import_job.js";
 import { newcomersCard } from "./personal_invitations.js";
-import { asksUnit, TableFile } from "./table_file.js";
+import { TableFile } from "./table_file.js";
 
 const TABLES = ["people", "seats", "bookings", "assignments", "passes"];
 
@@ -105,7 +105,7 @@ class ImportOptions {
 
 /** Return whether importing the previewed file would store anything. */
 function isWorthImporting(preview, terms) {
-  if (preview.lines.length > 0 || preview.warnings?.some(asksUnit)) return false;
+  if (preview.lines.length > 0) return false;
   const hasChanges = preview.added + preview.changed + preview.left > 0;
   return hasChanges || preview.held?.length > 0 || Boolean(terms.sync || terms.hold);
 }

@@ -4,11 +4,10 @@ import { ValidationError } from "../../lib/components.js";
 import { choice, el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { DATE_FIELDS, DATE_ORDERS, MAX_FILE_BYTES, MAX_MAPPED_COLUMNS } from "./facts.js";
+import { DATE_FIELDS, DATE_ORDERS, ENCODINGS, MAX_FILE_BYTES, MAX_MAPPED_COLUMNS } from "./facts.js";
 import { field, folded, t } from "./forms.js";
 
 const ACCEPTED = ".csv,.tsv,.txt,.xls,.xlsx,text/csv";
-const ENCODINGS = ["utf-8", "utf-16", "windows-1251", "windows-1252", "cp866", "koi8-r", "mac-cyrillic"];
 const COUNTS = [
   "added",
   "changed",
@@ -38,17 +37,15 @@ function lineText({ code, value, detail }) {
   if (code === "unknown-space" && !value) return t("file.noSpace");
   if (code === "invalid-time" && !value) return t("line.missing-value");
   if (code === "unsupported-file" && value) return t("file.otherFormat", { value });
+  if (["seat-taken", "seat-assigned"].includes(code) && value) return t("file.takenBy", { value });
   if (code === "too-many-rows")
     return t(`line.${code}`, { value: Number(value).toLocaleString(document.documentElement.lang) });
   return knows(`admin.line.${code}`) ? t(`line.${code}`, { value }) : detail;
 }
 
-/** Return whether a line asks for the unit of plain amounts. The page needs an answer even where a script only gets a warning. */
-export const asksUnit = (line) => line.question === "plain-unit";
-
 function questionText(line) {
   if (line.question === "spent-passes") return t("file.spentPasses");
-  if (asksUnit(line)) return t("line.unit-assumed");
+  if (["encoding", "plain-unit"].includes(line.question)) return lineText(line);
   return `${placeOf(line)}: ${lineText(line)}`;
 }
 
@@ -101,16 +98,14 @@ export class TableFile {
     const notes = warnings.filter((line) => done || !line.question || line.question === "spent-passes");
     const waiting = held.filter((line) => done || !line.question);
     for (const line of [...lines, ...held, ...warnings].reverse())
-      if (line.question)
-        this.questions.set(line.question, { ...line, blocks: asksUnit(line) || !warnings.includes(line) });
+      if (line.question) this.questions.set(line.question, { ...line, blocks: !warnings.includes(line) });
     return el(
       "div",
       { class: "table-report" },
       errors.length > 0 &&
         el("p", { class: "bad", role: "alert", text: t("linesWrong", { count: errors.length }) }),
       errors.length > 0 && lineList(errors, t("linesWrong", { count: errors.length })),
-      (errors.length < lines.length || (!done && warnings.some(asksUnit))) &&
-        el("p", { class: "warn", role: "alert", text: t("file.questions") }),
+      errors.length < lines.length && el("p", { class: "warn", role: "alert", text: t("file.questions") }),
       lines.every((line) => line.code === "many-leavers") && counts({ ...found, ...found.skipped_by_reason }),
       found.ending_bookings + found.ending_fixed_desks > 0 &&
         el("p", {
@@ -153,8 +148,11 @@ export class TableFile {
       .filter((line) => isOpen(line.question))
       .sort((one, other) => one.line - other.line)
       .map((line) => {
-        const { question, choices, blocks } = line;
-        const options = choices.map((name) => [name, choiceText(question, name)]);
+        const { question, choices, samples, blocks } = line;
+        const options = choices.map((name, at) => [
+          name,
+          samples ? `${samples[at]} (${name})` : choiceText(question, name),
+        ]);
         const chosen = answers[question] ?? (blocks ? "" : choices[0]);
         return this.select(
           questionText(line),
@@ -202,7 +200,8 @@ export class TableFile {
             columns: null,
             answers: null,
           }))
-        : select(
+        : !this.questions.has("encoding") &&
+          select(
             t("file.encoding"),
             "encoding",
             plain([reading.encoding, ...ENCODINGS]),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import re
 from collections.abc import Iterable
 from datetime import datetime
 from pathlib import Path
@@ -18,6 +19,7 @@ from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.cli.pass_amounts import UNIT_NAMES, amount_text, reason_text
 from deskraft.client.private_files import write_private
 from deskraft.wire.passes import (
+    TYPED_AMOUNT,
     AppliesTo,
     BalanceView,
     CostView,
@@ -130,16 +132,20 @@ def refund(booking_id: str) -> None:
     context.show(preview, *lines, hint="It is too late to cancel it." if preview.if_cancelled is None else "")
 
 
+def _parse_amount(_context: click.Context, _parameter: click.Parameter, text: str) -> float:
+    if not re.fullmatch(f"[-+]?(?:{TYPED_AMOUNT})", text):
+        raise click.BadParameter(f"{text!r} is unclear: write whole days such as 1000, or hours such as 1.5")
+    return float(text.replace(",", "."))
+
+
 def _adjustment(name: str, explanation: str) -> None:
-    @click.argument("amount", type=float)
+    @click.argument("amount", callback=_parse_amount)
     @_user
     @_group
     @click.option(
         "--unit",
         type=click.Choice(list(UNIT_NAMES)),
-        default="day",
-        show_default=True,
-        help="What the passes pay for.",
+        help="What the passes pay for. Default: day, or the only unit that the holder can spend instead.",
     )
     @click.option(
         "--expires",

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
     from deskraft.client.accounts import PersonalInvitation
     from deskraft.client.models import Imported
+    from deskraft.wire.problems import LineView
 
 TABLES = ("people", "seats", "bookings", "closures", "assignments")
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
@@ -171,7 +172,7 @@ def import_(
         questions = [line for line in preview.held if line.question and line.question not in asked]
         if table_reading.can_prompt(preview.lines):
             options = table_reading.prompt_for_answers(preview.lines, options)
-        elif hold and questions:  # Without --hold, an earlier release's script expects no such prompt.
+        elif hold and questions:
             options = table_reading.prompt_for_answers(questions, options, may_postpone=True)
             asked.update(line.question for line in questions)
         elif assumptions := table_reading.assumed_newcomers(preview, options):
@@ -179,10 +180,6 @@ def import_(
         else:
             break
         options = table_reading.with_saved_answers(options, answers_file)
-    if what == "passes" and table_reading.is_interactive():
-        preview = context.run(partial(work, dry_run=True), explain)
-        questions = [line for line in preview.warnings if line.question == "plain-unit"]
-        options = table_reading.prompt_for_answers(questions, options)
     while True:
         result = context.run(attempt, explain)
         lines = result.problem.lines if isinstance(result, Refused) else result.lines
@@ -315,6 +312,16 @@ def closures(space_id: str, file: Path, **terms: Any) -> None:
     """
     data = table_reading.read_file(file)
     options = table_reading.read_options(terms)
+
+    async def questions(client: Client) -> list[LineView]:
+        try:
+            await client.premises.close_days(space_id, csv=data, options=options, dry_run=True)
+        except Refused as refused:
+            return list(refused.problem.lines)
+        return []
+
+    if table_reading.is_interactive():
+        options = table_reading.prompt_for_answers(context.run(questions), options)
     carry_out(
         lambda premises, how: premises.close_days(space_id, csv=data, options=options, **how),
         terms,

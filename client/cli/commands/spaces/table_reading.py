@@ -16,7 +16,7 @@ from deskraft.client.admin.table_files import ReadOptions
 from deskraft.client.cli import context, terminal
 from deskraft.client.private_files import write_private
 from deskraft.wire.problems import LineView, ReadingView
-from deskraft.wire.tables import ImportView, RowView
+from deskraft.wire.tables import KEEP_BOTH, ImportView, RowView
 
 AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 
@@ -29,6 +29,7 @@ _NEXT = {
     "ambiguous-date": "State the order with --date-order dmy or --date-order mdy.",
     "mixed-dates": "Check the dates. To import them as they are, add --date-order dmy or --date-order mdy.",
     "wrong-encoding": "Or name its encoding with --encoding.",
+    "unclear-encoding": "Name the encoding with --encoding, or save the file again as CSV in UTF-8.",
     "unknown-group": "For people, --create-groups creates the missing groups.",
     "unknown-space": "Choose the space with --space ID.",
     "no-pass": "If the bookings are paid for already, add --paid.",
@@ -48,7 +49,7 @@ def reading_options(command: AnyCommand) -> AnyCommand:
             "--encoding",
             default="",
             metavar="NAME",
-            help="The file's encoding, such as windows-1251, if it is detected wrongly.",
+            help="The file's encoding, such as windows-1250. Without it, an unclear encoding is a question.",
         ),
         click.option(
             "--date-order",
@@ -98,8 +99,10 @@ def with_saved_answers(options: ReadOptions, file: Path | None) -> ReadOptions:
     try:
         data = file.read_bytes() if file.exists() else b"{}"
         saved = msgspec.json.decode(data.removeprefix(BOM_UTF8), type=dict[str, str])
-        # The confirmation to block many people holds for one import only.
-        lasting = saved | {key: choice for key, choice in options.answers.items() if choice != "block"}
+        # The confirmations to block many people, and to keep second desks, hold for one import only.
+        lasting = saved | {
+            key: choice for key, choice in options.answers.items() if choice not in ("block", KEEP_BOTH)
+        }
         if lasting != saved:
             write_private(file, msgspec.json.format(msgspec.json.encode(lasting), indent=2) + b"\n")
     except OSError as error:
@@ -152,8 +155,13 @@ def prompt_for_answers(
     for line in reversed(questions.values()):
         choices = [*line.choices, _LATER] if may_postpone else line.choices
         default = choices[0] if has_default else None
+        _show_samples(line)
         answer = click.prompt(
-            terminal.printable(_place(line)), default=default, type=click.Choice(choices), err=True
+            terminal.printable(_place(line)),
+            default=default,
+            type=click.Choice(choices),
+            show_choices=not line.samples,
+            err=True,
         )
         if answer != _LATER:
             answers[line.question] = answer
@@ -194,6 +202,7 @@ def report_errors(lines: Iterable[LineView], reading: ReadingView | None = None)
         terminal.echo(line, err=True)
     for error in lines:
         terminal.echo(f"  {_line(error)}", err=True)
+        _show_samples(error)
         if error.code in _NEXT:
             hints[_NEXT[error.code]] = None
     for hint in hints:
@@ -275,8 +284,16 @@ def _row(row: RowView) -> str:
     return f"  {f'line {row.line}' if row.line else 'not in the list'}: {action}  {'; '.join(values)}"
 
 
+def _show_samples(line: LineView) -> None:
+    """Print the names that each encoding would give."""
+    for encoding, names in zip(line.choices, line.samples or (), strict=False):
+        terminal.echo(f"    {encoding:<13} {names}", err=True)
+
+
 def _line(line: LineView) -> str:
-    return _place(line) + (f" [--answer {line.question}={'|'.join(line.choices)}]" if line.question else "")
+    if not line.question or line.samples:
+        return _place(line)
+    return f"{_place(line)} [--answer {line.question}={'|'.join(line.choices)}]"
 
 
 def _place(each: LineView) -> str:

@@ -20,18 +20,49 @@ async def preview(office, table, answers=None):
     return [row["values"]["unit"] for row in view["preview"]], questions
 
 
-async def test_unnamed_unit_keeps_its_meaning_with_a_warning_until_the_question_is_answered(office):
-    headings = "Hours", "Hours left", "Balance (hours)", "Остаток часов", "Stunden"
-    tables = {f"login,{heading}\nalice,10": ["room_hour"] for heading in headings}
-    tables["login,amount\nalice,10 ч"] = ["room_hour"]
-    tables["login,unit,amount\nalice,hours,10"] = ["room_hour"]
-    tables["login,Остаток\nalice,10"] = ["day"]
-    tables["login,Остаток\nalice,7.5"] = []
-    for table, assumed in tables.items():
-        assert await preview(office, table) == (assumed, ["plain-unit"]), table
-        assert await preview(office, table, {"unit": "desk_hour"}) == (assumed, ["plain-unit"]), table
-        for unit in ("desk_hour", "room_hour"):
-            assert await preview(office, table, {"plain-unit": unit}) == ([unit], []), table
+PLAIN_HOURS = [
+    *(f"login,{heading}\nalice,10" for heading in ("Hours", "Balance (hours)", "Остаток часов", "Stunden")),
+    "login,amount\nalice,10 ч",
+    "login,unit,amount\nalice,hours,10",
+]
+
+
+async def test_plain_hours_stay_room_hours_if_holder_can_spend_them_unless_answered(office):
+    for table in PLAIN_HOURS:
+        assert await preview(office, table) == (["room_hour"], []), table
+        assert await preview(office, table, {"plain-unit": "desk_hour"}) == (["desk_hour"], []), table
+
+
+async def test_unnamed_unit_is_the_only_one_that_the_holder_can_spend(office):
+    await change_space(office, "/seats/B1", {"kind": "desk"})
+    for table in (*PLAIN_HOURS, "login,Остаток\nalice,7.5"):
+        assert await preview(office, table) == (["desk_hour"], []), table
+    assert (await office.post(PASSES, {"user_id": office.alice_id, "amount": 10}, status=201))[
+        "unit"
+    ] == "desk_hour"
+
+
+async def test_plain_number_is_refused_if_holder_can_spend_two_other_units(office):
+    table = "login,Остаток\nalice,10"
+    assert await preview(office, table) == ([], ["plain-unit"])
+    assert await preview(office, table, {"plain-unit": "desk_hour"}) == (["desk_hour"], [])
+    refusal = await office.node.post(PASSES, {"user_id": office.alice_id, "amount": 10}, office.admin)
+    assert refusal.status == 422
+    assert "room_hour or desk_hour" in await refusal.text()
+
+
+async def test_plain_number_is_days_while_nothing_charges_the_holder(office):
+    await office.set(policy={"passes_required": False})
+    assert await preview(office, "login,Остаток\nalice,10") == (["day"], [])
+    assert (await office.post(PASSES, {"user_id": office.alice_id, "amount": 10}, status=201))[
+        "unit"
+    ] == "day"
+
+
+async def test_correction_without_unit_takes_back_days_that_cannot_be_spent(office):
+    await office.grant(10, unit="day")
+    body = {"user_id": office.alice_id, "amount": -10, "reason": "Wrong unit"}
+    assert (await office.post(f"{PASSES}/corrections", body, status=201))["unit"] == "day"
 
 
 async def test_named_unit_raises_no_question_and_ignores_the_answer(office):
@@ -43,11 +74,6 @@ async def test_named_unit_raises_no_question_and_ignores_the_answer(office):
     }.items():
         for answers in ({}, {"plain-unit": "desk_hour"}):
             assert await preview(office, table, answers) == (units, [])
-
-
-async def test_answer_about_an_unknown_unit_does_not_apply_to_plain_hours(office):
-    table = "login,Balance (units)\nalice,5\nbob,3 hours"
-    assert await preview(office, table, {"unit": "desk_hour"}) == (["desk_hour", "room_hour"], ["plain-unit"])
 
 
 async def test_hours_are_room_hours_without_a_question_where_desks_cost_days(office):

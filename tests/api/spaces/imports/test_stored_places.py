@@ -1,0 +1,71 @@
+"""An import doubles no desk without a question, and names the booking that is in its way."""
+
+import pytest
+
+from tests.api.support.imports import exported_rows, import_table, line_errors, questions, run_job
+
+BOTH = {"second-desk": "both"}
+ASKED = [("second-desk", ["both"])]
+
+
+def bookings(*seats, login="admin"):
+    return "seat,starts,ends,login\n" + "".join(
+        f"{seat},2031-03-10 10:00,2031-03-10 12:00,{login}\n" for seat in seats
+    )
+
+
+def fixed_desks(*seats, weekdays="mon"):
+    return "seat,login,weekdays\n" + "".join(f"{seat},admin,{weekdays}\n" for seat in seats)
+
+
+@pytest.mark.parametrize(("what", "table"), [("bookings", bookings), ("assignments", fixed_desks)])
+async def test_corrected_desk_asks_once_and_the_answer_keeps_both(node, what, table):
+    await import_table(node, what, table("A1"))
+    for dry in (True, False):
+        lines = (await import_table(node, what, table("A2", "A3"), dry=dry))["lines"]
+        assert questions(lines) == ASKED
+        assert lines[0]["value"].startswith("Desk A1, ")
+    assert len(await exported_rows(node, f"what={what}")) == 1
+    assert (await import_table(node, what, table("A2"), answers=BOTH))["added"] == 1
+
+
+@pytest.mark.parametrize(("what", "table"), [("bookings", bookings), ("assignments", fixed_desks)])
+async def test_file_that_lists_the_stored_desk_asks_nothing(node, what, table):
+    await import_table(node, what, table("A1"))
+    assert (await import_table(node, what, table("A2", "A1")))["added"] == 1
+
+
+async def test_job_and_import_of_history_ask_too(node):
+    await import_table(node, "bookings", bookings("A1"))
+    assert questions((await import_table(node, "bookings", bookings("A2"), history=True))["lines"]) == ASKED
+    assert questions((await run_job(node, bookings("A2")))["result"]["lines"]) == ASKED
+
+
+async def test_guests_and_other_weekdays_ask_nothing(node):
+    for seat in ("A1", "A2"):
+        table = bookings(seat, login="Vera").replace("login", "guest")
+        assert (await import_table(node, "bookings", table))["added"] == 1
+    await import_table(node, "assignments", fixed_desks("A1", weekdays="tue"))
+    assert (await import_table(node, "assignments", fixed_desks("A2", weekdays="wed")))["added"] == 1
+
+
+async def test_row_with_a_live_id_and_another_place_is_refused(node):
+    await import_table(node, "bookings", bookings("A1"))
+    (stored,) = await exported_rows(node, "what=bookings")
+    table = f"seat,starts,ends,login,id\nA1,2031-03-11 10:00,2031-03-11 12:00,admin,{stored['id']}\n"
+    assert line_errors(await import_table(node, "bookings", table, answers=BOTH)) == [
+        (2, "booking-not-moved")
+    ]
+
+
+async def test_refusal_for_a_taken_desk_names_the_booking(node):
+    await import_table(node, "bookings", bookings("A1"))
+    later = bookings("A1").replace("12:00", "13:00")
+    for what, table in (("bookings", later), ("assignments", fixed_desks("A1"))):
+        (line,) = (await import_table(node, what, table))["lines"]
+        assert (line["code"], line["value"]) == ("seat-taken", "Desk A1, 2031-03-10 10:00–12:00, admin")
+
+
+async def test_heading_site_names_the_space(node):
+    view = await import_table(node, "seats", "Site,Desk\nhq,Z1\n", dry=True)
+    assert [column["field"] for column in view["reading"]["columns"]] == ["space", "seat"]
