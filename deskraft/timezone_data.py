@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
+import struct
 import zoneinfo
+from collections.abc import Sequence
 from functools import cache
 from importlib.metadata import version
 from importlib.resources import files
+from io import BytesIO
 from pathlib import Path
 
 
@@ -17,6 +21,18 @@ def timezone_data() -> str:
     The version is read once, because a process keeps the rules that it has loaded when the files are updated.
     """
     return _installed_version()
+
+
+@cache
+def timezone_release(name: str) -> str:
+    """Return the release of the database that has this zone, such as "2026b", or "" if it names none.
+
+    `zoneinfo` takes a zone that its search path lacks from the `tzdata` package. A database that was built from
+    a checkout calls itself "2026b-14-g1a2b3c4" or "unknown".
+    """
+    is_on_path = any(Path(folder, name).is_file() for folder in zoneinfo.TZPATH)
+    release = re.match(r"[0-9]{4}[a-z]{1,8}", timezone_data() if is_on_path else _bundled_version())
+    return release[0] if release else ""
 
 
 def _installed_version() -> str:
@@ -43,6 +59,7 @@ def prefer_newer_timezone_data() -> None:
         zoneinfo.reset_tzpath([_bundled_folder(), *zoneinfo.TZPATH])
         zoneinfo.ZoneInfo.clear_cache()
     timezone_data.cache_clear()
+    timezone_release.cache_clear()
     timezone_data()
 
 
@@ -79,3 +96,22 @@ def knows_timezone(name: str) -> bool:
     ):
         return False
     return True
+
+
+def zone_with_offsets(name: str, changes: Sequence[tuple[int, int]]) -> zoneinfo.ZoneInfo:
+    """Return a time zone with these pairs of Unix time and UTC offset in seconds.
+
+    The first offset also holds before its time, and the last one for ever. `zoneinfo` reads only files, so this
+    writes one (RFC 8536, version 2).
+    """
+    offsets = list(dict.fromkeys(offset for _, offset in changes))
+    header = struct.Struct(">5s15x6l")
+    parts = [
+        header.pack(b"TZif2", 0, 0, 0, 0, 0, 0),  # The block of version 1 is empty.
+        header.pack(b"TZif2", 0, 0, 0, len(changes) - 1, len(offsets), 1),
+        *(struct.pack(">q", since) for since, _ in changes[1:]),
+        bytes(offsets.index(offset) for _, offset in changes[1:]),
+        *(struct.pack(">lBB", offset, 0, 0) for offset in offsets),
+        b"\0\n\n",  # The offsets have no abbreviations, and no rule follows them.
+    ]
+    return zoneinfo.ZoneInfo.from_file(BytesIO(b"".join(parts)), key=name)

@@ -35,6 +35,7 @@ from deskraft.node.archive.columns import BATCH_ROWS, CONTINUES, NO_PERSON, Batc
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
 from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
 from deskraft.node.seat_usage import read_usage, runs_of, sliced
+from deskraft.node.time_zones import zone_of
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive.rows import segment_of
 from deskraft.statemachine.archive.sweep import cutoff_cell
@@ -148,7 +149,7 @@ class _Parts:
         self, state: State, spans: Sequence[Span], by: By, groups: dict[int, tuple[str, ...]]
     ) -> None:
         parts: dict[tuple[str, ...], _Part] = defaultdict(_Part)
-        self._zones = {span.space.id: ZoneInfo(span.space.timezone) for span in spans}
+        self._zones = {span.space.id: zone_of(span.space.timezone) for span in spans}
 
         def of_start(zone: ZoneInfo, cell: int) -> _Part:
             return parts[(datetime.fromtimestamp(cell * CELL_SECONDS, zone).date().isoformat(),)]

@@ -9,9 +9,9 @@ from datetime import datetime, time, timedelta
 from itertools import pairwise
 from operator import add
 from typing import NamedTuple
-from zoneinfo import ZoneInfo
 
 from deskraft.node.archive.columns import Batch
+from deskraft.node.time_zones import zone_of
 from deskraft.statemachine.record import CELL_SECONDS
 
 
@@ -28,7 +28,7 @@ class Stay(NamedTuple):
 
 def midnights(timezone: str, start_cell: int, end_cell: int) -> list[int]:
     """Return the cell of each local midnight in a range of whole days, including both ends of the range."""
-    zone, edges = ZoneInfo(timezone), [start_cell]
+    zone, edges = zone_of(timezone), [start_cell]
     day = datetime.fromtimestamp(start_cell * CELL_SECONDS, zone).date()
     while edges[-1] < end_cell:
         day += timedelta(days=1)

@@ -74,7 +74,7 @@ from deskraft.statemachine.spaces.inventory.model import InventoryCommand, Inven
 from deskraft.statemachine.spaces.kiosks.model import KioskCommand, KioskEvent
 from deskraft.statemachine.spaces.pictures.model import PictureCommand, PictureEvent
 from deskraft.statemachine.spaces.spaces.model import SpaceCommand, SpaceEvent
-from deskraft.statemachine.spaces.time_zones.model import TimeZoneCommand
+from deskraft.statemachine.spaces.time_zones.model import TimeZoneCommand, TimeZoneEvent
 from deskraft.statemachine.versions import VERSION, encode
 
 KEEP_CLIENT_KEY_MS = 24 * 3600 * 1000  # How long the outcome of a client's Idempotency-Key is cached.
@@ -158,6 +158,7 @@ Event = (
     | CheckinEvent
     | FrontDeskEvent
     | MoveEvent
+    | TimeZoneEvent
     | PassEvent
     | WaitlistEvent
     | RoomEvent

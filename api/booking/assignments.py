@@ -13,7 +13,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import listed_owner, may_see
 from deskraft.api.booking.bookings.routes import OF_PERSON
 from deskraft.api.core.json_encoding import pre_encoded
-from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date, zone_of
+from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.endpoint import WHEN
@@ -22,10 +22,10 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, weekday_bits
-from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.api.spaces.spaces.admin import affected_error, consent_of
 from deskraft.api.spaces.spaces.lookup import known_seat_id
 from deskraft.api.spaces.spaces.schemas import ConsentBody
+from deskraft.node.time_zones import offsets_in_use
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.assignments.admission import bookings_in_the_way
 from deskraft.statemachine.booking.assignments.days import weekdays_between
@@ -115,7 +115,7 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
             return None
         seat_id = known_seat_id(state, space, body.seat_id) or body.seat_id
         new = NewAssignment(uuid7(replica.now_ms()), space.id, seat_id, body.user_id, first, last, weekdays)
-        return AssignSeat(new, space.revision, offsets_of(zone_of(space.timezone)), consent_of(body))
+        return AssignSeat(new, space.revision, offsets_in_use(space.timezone), consent_of(body))
 
     outcome = await execute_resolved(context, body, build_command, "not-found")
     if outcome.code == "affected-changed" and (command := build_command(state := replica.state)) is not None:

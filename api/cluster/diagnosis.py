@@ -14,9 +14,11 @@ from deskraft.api.cluster.health import INSIDERS, require_local_or_admin
 from deskraft.api.cluster.shifted_bookings import shifted_spaces
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.spaces.closing_days.public_holidays import last_holiday_year
 from deskraft.node.delivery.mail.mailboxes import MailGroups
+from deskraft.node.time_zones import own_offsets
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Event
@@ -66,7 +68,10 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         disk_reserve_bytes=statistics.disk_reserve_bytes,
         sync_seconds=round(statistics.journal_sync_seconds / max(statistics.journal_syncs, 1), 6),
         timezone_data=timezone_data(),
-        unknown_timezones=sorted(name for name in zones if not knows_timezone(name)),
+        unknown_timezones=sorted(
+            name for name in zones - replica.state.zone_data.keys() if not knows_timezone(name)
+        ),
+        unused_timezones=await _unused_timezones(replica.state, zones),
         secrets=list(secret.kids),
         backup_keys=len(secret.backup_keys),
         certificates=[
@@ -96,6 +101,16 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         shifted_spaces=await shifted_spaces(replica.state, replica.now_ms()),
     )
     return json_response(view, replica.applied_index)
+
+
+async def _unused_timezones(state: State, zones: set[str]) -> dict[str, str]:
+    """Return the release of the log's data for each zone for which this node has other data."""
+    latest = [history[-1] for name in sorted(zones) if (history := state.zone_data.get(name))]
+    return {
+        record.zone: record.release
+        async for record in paced(latest, 1)
+        if own_offsets(record.zone) not in ((), record.offsets)
+    }
 
 
 def _undelivered_mail(state: State) -> UndeliveredMailView | None:

@@ -24,6 +24,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.client_address import is_from_this_machine
 from deskraft.api.core.transport.responses import content_response, json_response
 from deskraft.api.delivery.events.hub import EventHub
+from deskraft.api.spaces.time_zones import zones_to_note
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER, opening_command
 from deskraft.node.leader_tasks import pending_seeds
 from deskraft.node.replica import NO_LEADER, READS_FAIL
@@ -213,7 +214,7 @@ def _versions_of_pending_settings(services: Services) -> Iterator[int]:
         yield needed(command, state.version)
     if is_seeding(services):
         yield SINCE["SeedProviders"]
-    if services.config.bootstrap and services.config.bootstrap.spaces and not state.zone_data:
+    if zones_to_note(state):
         yield SINCE["NoteZoneData"]
     configured_sinks = services.outbox.outbox.wants if services.outbox else {}
     for kind in OPENED_BY_THE_LEADER:

@@ -1,7 +1,7 @@
 """Local time: the bookable slots of a local day, and conversions between cells (five-minute units of UTC), dates and instants.
 
-The state machine does not use time zones, because members with different versions of the zone database would diverge. So the
-zone is resolved here, and the command carries the result as a `DayGrid` of UTC cells, with the revision of the rules that it
+The state machine has no time zone database, because members with different versions of it would diverge. So the zone
+(`node/time_zones.py`) is resolved here, and the command carries the result as a `DayGrid` of UTC cells, with the revision of the rules that it
 was computed from.
 
 How a day's slots are computed:
@@ -21,16 +21,17 @@ from collections.abc import Iterator
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from functools import lru_cache
 from typing import NamedTuple
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from deskraft.api.core.json_encoding import WrittenInstant
 from deskraft.api.core.problems import ApiError
+from deskraft.node.time_zones import FIRST_YEAR as FIRST_YEAR
+from deskraft.node.time_zones import LAST_YEAR as LAST_YEAR
+from deskraft.node.time_zones import UnknownZoneError as UnknownZoneError
+from deskraft.node.time_zones import zone_of as zone_of
 from deskraft.statemachine.booking.bookings.model import DayGrid
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules, hours_on
 
-FIRST_YEAR = 2000
-LAST_YEAR = 2100
 MAX_SLOTS = 288
 # Days of opening hours in one booking command: the longest booking (a week), plus a day on each side.
 MAX_GRID_DAYS = 10
@@ -41,9 +42,9 @@ MAX_REMEMBERED_GRIDS = 64  # Cached day grids per space.
 _DAY = timedelta(days=1)
 _FIRST_SECOND = datetime(FIRST_YEAR, 1, 1, tzinfo=UTC).timestamp()
 _END_SECOND = datetime(LAST_YEAR + 1, 1, 1, tzinfo=UTC).timestamp()
-# Cache by space id: the space and rules that the grids were computed from, and the grids by first and last day. Records are
+# Cache by space id: the space and rules that the grids were computed from, and the grids by zone, first and last day. Records are
 # immutable, so a changed record is a different object.
-_grids: dict[str, tuple[Space, SpaceRules | None, dict[tuple[date, date], DayGrid]]] = {}
+_grids: dict[str, tuple[Space, SpaceRules | None, dict[tuple[tzinfo, date, date], DayGrid]]] = {}
 
 
 class Window(NamedTuple):
@@ -51,24 +52,6 @@ class Window(NamedTuple):
 
     start_cell: int
     slot_count: int
-
-
-class UnknownZoneError(LookupError):
-    """This node's time zone database lacks a zone, because it is older than another member's database."""
-
-    def __init__(self, name: str) -> None:
-        super().__init__(
-            f"This node's time zone database does not include {name}. Try another node, and update tzdata on this one."
-        )
-
-
-@lru_cache(maxsize=512)
-def zone_of(name: str) -> ZoneInfo:
-    """Return the time zone with this IANA name. Raises UnknownZoneError."""
-    try:
-        return ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
-        raise UnknownZoneError(name) from None
 
 
 def first_instant(zone: tzinfo, day: date, minutes: int) -> int:
@@ -92,8 +75,7 @@ def first_instant(zone: tzinfo, day: date, minutes: int) -> int:
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_DAYS)
-def _window(zone_name: str, opens: int, closes: int, slot_cells: int, day: date) -> Window:
-    zone = zone_of(zone_name)
+def _window(zone: tzinfo, opens: int, closes: int, slot_cells: int, day: date) -> Window:
     start_cell = -(-first_instant(zone, day, opens) // CELL_SECONDS)
     end_cell = first_instant(zone, day, closes) // CELL_SECONDS
     return Window(start_cell, max(0, end_cell - start_cell) // slot_cells)
@@ -105,12 +87,12 @@ def window_of(space: Space, day: date, rules: SpaceRules | None = None) -> Windo
     if rules is not None:
         hours = hours_on(rules, Hours(opens, closes), day.toordinal())
         opens, closes = hours.opens_minutes, hours.closes_minutes
-    return _window(space.timezone, opens, closes, space.slot_cells, day)
+    return _window(zone_of(space.timezone), opens, closes, space.slot_cells, day)
 
 
 def open_cells(zone_name: str, hours: Hours, day: date) -> tuple[int, int]:
     """Return the half-open range of whole cells between opening and closing on a local day. The range may be empty."""
-    start_cell, count = _window(zone_name, hours.opens_minutes, hours.closes_minutes, 1, day)
+    start_cell, count = _window(zone_of(zone_name), hours.opens_minutes, hours.closes_minutes, 1, day)
     return start_cell, start_cell + count
 
 
@@ -129,10 +111,11 @@ def grid_for(space: Space, start_cell: int, slots: int, rules: SpaceRules | None
     ):
         cached = _grids[space.id] = space, rules, {}
     grids = cached[2]
-    days = local_date(space, start_cell), local_date(space, start_cell + slots * space.slot_cells)
-    if days not in grids:
-        grids[days] = _grid(space, rules, *days)
-    return grids[days]
+    zone = zone_of(space.timezone)
+    key = zone, _local_date(zone, start_cell), _local_date(zone, start_cell + slots * space.slot_cells)
+    if key not in grids:
+        grids[key] = _grid(space, rules, key[1], key[2])
+    return grids[key]
 
 
 def _grid(space: Space, rules: SpaceRules | None, first: date, last: date) -> DayGrid:
@@ -142,12 +125,16 @@ def _grid(space: Space, rules: SpaceRules | None, first: date, last: date) -> Da
     return DayGrid(space.revision, space.slot_cells, slots_of_days, *periods_of(space.timezone, first))
 
 
-@lru_cache(maxsize=MAX_REMEMBERED_DAYS)
 def periods_of(zone_name: str, day: date) -> tuple[tuple[int, int], tuple[int, int]]:
     """Return the week (from Monday) and the month that contain a local date, as ranges of cells."""
+    return _periods(zone_of(zone_name), day)
+
+
+@lru_cache(maxsize=MAX_REMEMBERED_DAYS)
+def _periods(zone: tzinfo, day: date) -> tuple[tuple[int, int], tuple[int, int]]:
     monday, first = day - _DAY * day.weekday(), day.replace(day=1)
     edges = (monday, monday + 7 * _DAY, first, (first + 31 * _DAY).replace(day=1))
-    cells = [-(-first_instant(zone_of(zone_name), edge, 0) // CELL_SECONDS) for edge in edges]
+    cells = [-(-first_instant(zone, edge, 0) // CELL_SECONDS) for edge in edges]
     return (cells[0], cells[1]), (cells[2], cells[3])
 
 
@@ -164,12 +151,12 @@ def _days(first: date, last: date) -> Iterator[date]:
 
 def local_date(space: Space, cell: int) -> date:
     """Return the date in the space's time zone at the start of the cell."""
-    return _local_date(space.timezone, cell)
+    return _local_date(zone_of(space.timezone), cell)
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_TIMES)
-def _local_date(zone_name: str, cell: int) -> date:
-    return datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(zone_name)).date()
+def _local_date(zone: tzinfo, cell: int) -> date:
+    return datetime.fromtimestamp(cell * CELL_SECONDS, zone).date()
 
 
 def cell_of_instant(instant: datetime) -> int:
@@ -189,20 +176,19 @@ def cell_of_local(space: Space, day: date, at: time) -> int:
 
     Raises `ApiError` if that local time does not exist, occurs twice, or is not on a cell boundary.
     """
-    return _cell_of_local(space.timezone, day, at)
+    return _cell_of_local(zone_of(space.timezone), day, at)
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_TIMES)
-def _cell_of_local(zone_name: str, day: date, at: time) -> int:
-    zone = zone_of(zone_name)
+def _cell_of_local(zone: tzinfo, day: date, at: time) -> int:
     naive = datetime.combine(day, at)
     first, second = naive.replace(tzinfo=zone), naive.replace(tzinfo=zone, fold=1)
     if first.astimezone(UTC).astimezone(zone).replace(tzinfo=None) != naive:
-        detail = f"On {day} the clocks of {zone_name} jump over {at:%H:%M}."
+        detail = f"On {day} the clocks of {zone} jump over {at:%H:%M}."
         raise ApiError("nonexistent-time", detail, errors=[("/time", "does not exist on that day")])
     if first.utcoffset() != second.utcoffset():
         detail = (
-            f"On {day} the clocks of {zone_name} show {at:%H:%M} twice. "
+            f"On {day} the clocks of {zone} show {at:%H:%M} twice. "
             "Book with `starts_at` and an offset instead."
         )
         raise ApiError("ambiguous-time", detail, errors=[("/time", "occurs twice on that day")])

@@ -1,4 +1,4 @@
-"""Records this node's time zone data in the log."""
+"""Offers this node's time zone data to the log, which takes it if it lacks the zone or has older data."""
 
 from __future__ import annotations
 
@@ -6,14 +6,15 @@ import asyncio
 import logging
 import time
 
-from deskraft.api.core.local_time import UnknownZoneError, zone_of
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
 from deskraft.node.runtime.timers import until_next
-from deskraft.statemachine.spaces.spaces.model import Offsets
+from deskraft.node.time_zones import own_offsets
+from deskraft.statemachine import gates
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
+from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
+from deskraft.timezone_data import knows_timezone, timezone_release
 
 POLL_SECONDS = 1.0
 # Poll faster during start-up, so that a new cluster finishes its initial log writes quickly.
@@ -23,44 +24,42 @@ log = logging.getLogger("deskraft.node")
 
 
 async def keep_zones_noted(replica: Replica) -> None:
-    """Keep recording time zone data in the log for the node's lifetime. Each zone is recorded once per process, so that nodes
-    with different data do not keep overwriting each other.
-    """
-    noted: set[str] = set()
+    """Keep offering time zone data to the log for the node's lifetime."""
     started_at = time.monotonic()
     while True:
         try:
-            await note_zones(replica, noted)
+            await note_zones(replica)
         except (UnavailableError, OutcomeUnknownError, OverloadedError) as error:
             log.debug("event=zone-data-postponed: %r", error)  # The next iteration retries.
-        starting = not noted and time.monotonic() < started_at + STARTUP_SECONDS
+        starting = time.monotonic() < started_at + STARTUP_SECONDS
         await asyncio.sleep(STARTUP_POLL_SECONDS if starting else until_next(POLL_SECONDS))
 
 
-async def note_zones(replica: Replica, noted: set[str]) -> None:
-    """Record this node's UTC offsets for each zone that is not in `noted` and differs from the replicated state. Propagates
-    exceptions from `Replica.execute`.
-    """
-    names = {space.timezone for space in replica.state.spaces.by_id.values()} - noted
-    if not names or replica.state.version < SINCE["NoteZoneData"]:
+async def note_zones(replica: Replica) -> None:
+    """Propose this node's UTC offsets for `zones_to_note`. Propagates exceptions from `Replica.execute`."""
+    if not zones_to_note(replica.state):
         return
     await replica.read_index(POLL_SECONDS)
-    async for name in paced(sorted(names), 1):
-        offsets, history = current_offsets(name), replica.state.zone_data.get(name)
-        if offsets and (not history or history[-1].offsets != offsets):
-            outcome = await replica.execute(
-                NoteZoneData(name, offsets), scope="zones:", key=None, fingerprint=b"", session_id="", timeout_seconds=POLL_SECONDS
-            )  # fmt: skip
-            if not outcome.ok:
-                continue
-        noted.add(name)
+    async for name in paced(zones_to_note(replica.state), 1):
+        command = NoteZoneData(name, own_offsets(name), _offered_release(replica.state, name))
+        await replica.execute(
+            command, scope="zones:", key=None, fingerprint=b"", session_id="", timeout_seconds=POLL_SECONDS
+        )
 
 
-def current_offsets(name: str) -> Offsets:
-    """Return a time zone's offsets, or an empty tuple if this node lacks the zone. `deskraft cluster doctor` reports missing
-    zones separately.
-    """
-    try:
-        return offsets_of(zone_of(name))
-    except UnknownZoneError:
-        return ()
+def zones_to_note(state: State) -> list[str]:
+    """Return the spaces' zones for which this node has data, while the log has none or older data."""
+    if state.version < SINCE["NoteZoneData"]:
+        return []
+    names = {space.timezone for space in state.spaces.by_id.values()}
+    return sorted(name for name in names if _is_wanted(state, name) and knows_timezone(name))
+
+
+def _is_wanted(state: State, name: str) -> bool:
+    history = state.zone_data.get(name)
+    return not history or history[-1].release < _offered_release(state, name)
+
+
+def _offered_release(state: State, name: str) -> str:
+    """Return the release of this node's data, or "" under rules that cannot move bookings yet."""
+    return timezone_release(name) if state.version >= gates.ZONE_DATA_MOVES_BOOKINGS else ""

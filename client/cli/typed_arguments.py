@@ -11,13 +11,14 @@ import functools
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import date, datetime, time, timedelta
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from deskraft.client.cli import completion, context, render
+from deskraft.client.cli import completion, context
 from deskraft.client.cli.relative_dates import day_in, day_of, spaces_meant
+from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.errors import Refused
 from deskraft.wire import typed
 from deskraft.wire.names import SPACE_ID_PATTERN, NameIndex
@@ -162,7 +163,7 @@ def _elapsed_minutes(space: Space, day: str | None, first: int, last: int) -> in
     last += typed.DAY_MINUTES if last < first else 0
     if day is None:
         return last - first
-    zone = render.local(datetime.now(UTC), space.timezone).tzinfo
+    zone = zone_of(space)
     midnight = datetime.combine(date.fromisoformat(day), time(), zone)
     start, end = ((midnight + timedelta(minutes=minutes)).timestamp() for minutes in (first, last))
     return int(end - start) // 60

@@ -7,6 +7,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from deskraft.wire.fields import Instant, known
+from deskraft.wire.spaces import UtcOffsets
 
 
 class QrCodeView(Struct, frozen=True):
@@ -56,6 +57,7 @@ class NowView(Struct, frozen=True):
     own_fixed_desks: Annotated[
         tuple[str, ...], Meta(description="Ids of the seats that the caller holds now as fixed desks.")
     ] = ()
+    utc_offsets: UtcOffsets = []
 
 
 class KioskView(Struct, frozen=True):

@@ -107,6 +107,7 @@ from deskraft.statemachine.spaces.inventory.model import SeatDeleted, SpaceDelet
 from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
 from deskraft.statemachine.spaces.pictures.model import PictureChanged
 from deskraft.statemachine.spaces.spaces.model import SeatRevised, Space, SpaceCreated, SpaceRevised
+from deskraft.statemachine.spaces.time_zones.model import BookingShifted
 from deskraft.wire.spaces import WEEKDAYS
 from deskraft.wire.typed import format_clock
 
@@ -611,6 +612,17 @@ def _colleague_booked(event: ColleagueBooked) -> PublicEvent:
     return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.booking.space_id,))
 
 
+def _booking_shifted(event: BookingShifted) -> PublicEvent:
+    data = {
+        "user_id": event.user_id,
+        "booking_id": event.booking.id,
+        **_place_of(event.booking),
+        "booked_time": format_clock(event.booked_minutes),
+    }
+    name, users = "deskraft.user.booking-shifted", _owners(event.user_id)
+    return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.booking.space_id,))
+
+
 def _attendee_notified(event: AttendeeNotified) -> PublicEvent:
     return _for_attendee("notified", event, {"notice": event.notice})
 
@@ -721,6 +733,7 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     BookingMoved: _moved,
     BookingCancelled: _cancelled,
     BookingAffected: _affected,
+    BookingShifted: _booking_shifted,
     BookingCheckedIn: _checked_in,
     BookingNoted: _noted,
     BookingReleased: _released,

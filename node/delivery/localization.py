@@ -8,14 +8,13 @@ A time is always printed with its zone and offset, because the recipient may be 
 
 from __future__ import annotations
 
-from datetime import date, datetime
-from functools import lru_cache
+from datetime import date, datetime, time
 from typing import Literal, NamedTuple
-from zoneinfo import ZoneInfo
 
 from babel.dates import format_date, get_day_names, get_timezone_location
 from babel.units import format_unit
 
+from deskraft.node.time_zones import zone_of
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS
 from deskraft.statemachine.state import State
@@ -95,7 +94,7 @@ def city(language: Language, zone_name: str) -> str:
     """Return the city after which a time zone is named."""
     if zone_name == "UTC":
         return "UTC"
-    return get_timezone_location(_zone(zone_name), locale=language, return_city=True)
+    return get_timezone_location(zone_of(zone_name), locale=language, return_city=True)
 
 
 def hours(reader: Reader, booking: Booking, zone_name: str) -> str:
@@ -137,7 +136,12 @@ def day(language: Language, at: date, *, with_year: bool = True) -> str:
     return format_date(at, _DATE[language] if with_year else "d MMMM", language)
 
 
-def _clock(reader: Reader, at: datetime) -> str:
+def time_of_day(reader: Reader, minutes: int) -> str:
+    """Format a local time that is given in minutes after midnight: `10:00`."""
+    return _clock(reader, time(*divmod(minutes, 60)))
+
+
+def _clock(reader: Reader, at: datetime | time) -> str:
     if not reader.twelve_hours:
         return f"{at:%H:%M}"
     hour = at.hour % 12 or 12
@@ -154,9 +158,4 @@ def _offset(at: datetime) -> str:
 
 
 def _local(instant_ms: int, zone_name: str) -> datetime:
-    return datetime.fromtimestamp(instant_ms // 1000, _zone(zone_name))
-
-
-@lru_cache(maxsize=512)
-def _zone(name: str) -> ZoneInfo:
-    return ZoneInfo(name)
+    return datetime.fromtimestamp(instant_ms // 1000, zone_of(zone_name))

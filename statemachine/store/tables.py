@@ -50,7 +50,8 @@ from deskraft.statemachine.spaces.inventory.store import NeverBookedStore
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
 from deskraft.statemachine.spaces.spaces.pending_store import PendingChangeStore
 from deskraft.statemachine.spaces.spaces.store import SpaceStore
-from deskraft.statemachine.spaces.time_zones.model import ZoneData
+from deskraft.statemachine.spaces.time_zones.model import ZoneData, ZoneShift
+from deskraft.statemachine.spaces.time_zones.store import ZoneShiftStore
 from deskraft.statemachine.steps import Steps
 from deskraft.statemachine.store.discarded import Discarded
 from deskraft.statemachine.store.idempotency import IdempotencyStore
@@ -108,6 +109,7 @@ class Tables:
         self.pending_changes = PendingChangeStore(self.timers)
         # Maps a time zone to the stored versions of its offsets, oldest first.
         self.zone_data: dict[str, tuple[ZoneData, ...]] = {}
+        self.zone_shifts = ZoneShiftStore(self.timers)
         self.waitlist = WaitlistStore(self.timers, self.meter)
         self.notifications = NotificationStore(self.timers, self.meter)
         self.idempotency = IdempotencyStore(self.meter)
@@ -152,6 +154,11 @@ class Tables:
         """Add a space, or replace the record under the same id."""
         self.spaces.put(space)
         self.occupancy.put_space(space)
+
+    def shift_in(self, space_id: str) -> ZoneShift | None:
+        """Return the unfinished move of the bookings in a space's time zone, or None."""
+        space = self.spaces.by_id.get(space_id)
+        return None if space is None else self.zone_shifts.by_zone.get(space.timezone)
 
     def put_seat_details(self, details: SeatDetails) -> None:
         """Store a seat's details and outages. The seat's space must exist."""

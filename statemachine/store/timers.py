@@ -25,6 +25,7 @@ LOT_DUE = "x:"
 REFUND_DUE = "y:"
 DEPARTURE_DUE = "l:"
 MAKERS_DUE = "d:"
+SHIFT_DUE = "z:"
 # Stale heap entries allowed beyond twice the number of live timers.
 STALE_DUES_KEPT = 1_000
 

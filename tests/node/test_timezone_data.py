@@ -6,10 +6,18 @@ from importlib.resources import files
 from pathlib import Path
 
 import pytest
+import tzdata
 from click.testing import CliRunner
 
 from deskraft.console import main
-from deskraft.timezone_data import prefer_newer_timezone_data, timezone_data
+from deskraft.node.time_zones import offsets_of
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.timezone_data import (
+    prefer_newer_timezone_data,
+    timezone_data,
+    timezone_release,
+    zone_with_offsets,
+)
 
 
 @pytest.mark.parametrize(
@@ -62,3 +70,41 @@ def test_cli_also_prefers_newer_time_zone_database(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr("deskraft.timezone_data.prefer_newer_timezone_data", lambda: calls.append(1))
     assert CliRunner().invoke(main, ["seats", "--help"]).exit_code == 0
     assert calls == [1]
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["UTC", "Europe/Berlin", "Africa/Casablanca", "Australia/Lord_Howe", "America/Sao_Paulo", "Pacific/Apia"],
+)
+def test_zone_built_from_offsets_agrees_with_the_database_around_every_change(name):
+    real = zoneinfo.ZoneInfo(name)
+    changes = [(cell * CELL_SECONDS, offset * CELL_SECONDS) for cell, offset in offsets_of(real)]
+    built = zone_with_offsets(name, changes)
+    assert str(built) == name
+    for since in (1_000_000_000, *(since for since, _ in changes[1:])):
+        for second in range(since - 7_200, since + 7_200, 1_800):
+            assert (
+                datetime.fromtimestamp(second, built).isoformat()
+                == datetime.fromtimestamp(second, real).isoformat()
+            )
+            for fold in (0, 1):
+                wall = (datetime.fromtimestamp(since - 1, real) + timedelta(seconds=second - since)).replace(
+                    fold=fold
+                )
+                assert wall.replace(tzinfo=built).utcoffset() == wall.utcoffset()
+
+
+@pytest.mark.parametrize(
+    ("version", "release"), [("2026b", "2026b"), ("2026b-14-g1a2b3c4", "2026b"), ("unknown", "")]
+)
+def test_release_is_read_from_the_database_that_has_the_zone(tmp_path, monkeypatch, version, release):
+    (tmp_path / "tzdata.zi").write_text(f"# version {version}\n", encoding="utf-8")
+    (tmp_path / "UTC").touch()
+    with monkeypatch.context() as patch:
+        patch.setenv("PYTHONTZPATH", str(tmp_path))
+        patch.setattr(zoneinfo, "TZPATH", (str(tmp_path),))
+        prefer_newer_timezone_data()
+        releases = timezone_release("UTC"), timezone_release("Europe/Berlin")
+    timezone_data.cache_clear()
+    timezone_release.cache_clear()
+    assert releases == (release, tzdata.IANA_VERSION)

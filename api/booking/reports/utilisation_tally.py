@@ -13,7 +13,7 @@ Past days do not change.
 
 from __future__ import annotations
 
-from datetime import date, timedelta
+from datetime import date, timedelta, tzinfo
 from functools import lru_cache
 from itertools import pairwise
 from typing import NamedTuple
@@ -64,8 +64,7 @@ class Tally:
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_DAYS)
-def _day(zone_name: str, day: date) -> _Day:
-    zone = zone_of(zone_name)
+def _day(zone: tzinfo, day: date) -> _Day:
     edges = [first_instant(zone, day, hour * 60) // CELL_SECONDS for hour in range(HOURS + 1)]
     hours = tuple((first - edges[0], end - first) for first, end in pairwise(edges))
     return _Day(edges[0], edges[-1], hours)
@@ -108,7 +107,7 @@ async def tally_of(
     tally = Tally(days)
     dates = [first + timedelta(days=number) for number in range(days)]
     rules = state.spaces.rules.get(space.id)
-    shapes = [_day(space.timezone, day) async for day in sliced(dates)]
+    shapes = [_day(zone_of(space.timezone), day) async for day in sliced(dates)]
     start, end = shapes[0].start_cell, shapes[-1].end_cell
     opened = 0
     async for local_day, shape in sliced(zip(dates, shapes, strict=True)):

@@ -7,11 +7,10 @@ from collections.abc import AsyncIterator, Iterable
 from datetime import date
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.local_time import local_date, parse_date, zone_of
+from deskraft.api.core.local_time import local_date, parse_date
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, date_text, weekday_names
-from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.api.spaces.imports import stored_places
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.plans import Ledger, Plan, reason_to_skip
@@ -19,6 +18,7 @@ from deskraft.api.spaces.imports.reader.errors import shortened
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.times import parse
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.node.time_zones import offsets_in_use
 from deskraft.statemachine.booking.assignments import admission, days
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
@@ -147,7 +147,7 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
         ledger.sent.append(RowView(row.line, "", {name: text for name, text in values.items() if text}))
 
     ledger.read(rows, take)
-    zones = tuple(AssignmentZone(space.id, offsets_of(zone_of(space.timezone))) for space in spaces.values())
+    zones = tuple(AssignmentZone(space.id, offsets_in_use(space.timezone)) for space in spaces.values())
     return Plan(
         ImportAssignments(tuple(items), zones, tuple(space.revision for space in spaces.values())), ledger
     )
@@ -160,7 +160,7 @@ def _check_bookings(
     if (new.space_id, new.seat_id) in checked_seats:
         return
     checked_seats.add((new.space_id, new.seat_id))
-    offsets = offsets_of(zone_of(state.spaces.by_id[new.space_id].timezone))
+    offsets = offsets_in_use(state.spaces.by_id[new.space_id].timezone)
     if bookings := admission.bookings_in_the_way(state, ApplyContext(state.index, now_ms), new, offsets):
         raise stored_places.taken_error(state, row, bookings[0])
 

@@ -16,7 +16,7 @@ from datetime import UTC, date, datetime, timedelta
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date, open_cells, window_of, zone_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.node.time_zones import offsets_in_use
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import (
     MAX_BOOKING_CELLS,
@@ -52,7 +52,7 @@ def offsets_for(
     )
     if is_same and are_stored:
         return None
-    return offsets_of(zone_of(space.timezone)), offsets_of(zone_of(zone_after))
+    return offsets_in_use(space.timezone), offsets_in_use(zone_after)
 
 
 def closing_of(

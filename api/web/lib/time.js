@@ -141,8 +141,34 @@ export function durationName(all) {
   return translate(`book.duration-${!hours ? "minutes" : minutes ? "both" : "hours"}`, { hours, minutes });
 }
 
+/** @type {Map<string, { from: number, until: number, minutes: number }[]>} The cluster's UTC offsets, by time zone. */
+const clusterOffsets = new Map();
+
+/** Store the UTC offsets that the cluster uses for a space. The browser's own time zone data may be older or newer. */
+export function useOffsets({ timezone, utc_offsets: periods = [] }) {
+  clusterOffsets.set(
+    timezone,
+    periods.map(({ starts_at: from, ends_at: until, minutes }) => ({
+      from: Date.parse(from),
+      until: Date.parse(until),
+      minutes,
+    })),
+  );
+}
+
 /** Format epoch milliseconds as an API timestamp: ISO 8601 with the local time and offset of `zone`. */
 export function localText(milliseconds, zone) {
+  const period = clusterOffsets
+    .get(zone)
+    ?.find(({ from, until }) => from <= milliseconds && milliseconds < until);
+  if (!period) return browserText(milliseconds, zone);
+  return (
+    new Date(milliseconds + period.minutes * 60_000).toISOString().slice(0, 19) + offsetText(period.minutes)
+  );
+}
+
+/** Format like `localText`, with the browser's time zone data. */
+function browserText(milliseconds, zone) {
   /** @type {Intl.DateTimeFormatOptions} */
   const fields = {
     year: "numeric",
@@ -182,7 +208,7 @@ function browserZone() {
   if (ownZone === undefined) {
     ownZone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "";
     try {
-      localText(0, ownZone);
+      browserText(0, ownZone);
     } catch {
       ownZone = "";
     }
@@ -201,9 +227,10 @@ const here = (instant) => localText(Date.parse(instant), zoneHere());
 /** @type {string[]} */
 let zonesInUse = [];
 
-/** Store the time zones of all spaces, which `localMoment` compares with the browser's zone. */
-export function useZones(zones) {
-  zonesInUse = [...new Set(zones)];
+/** Store the time zones of all spaces, which `localMoment` compares with the browser's zone, and their offsets. */
+export function useZones(spaces) {
+  zonesInUse = [...new Set(spaces.map((space) => space.timezone))];
+  spaces.forEach(useOffsets);
 }
 
 /** Return the time zones of all spaces, or that of the browser if no space is loaded. */

@@ -62,6 +62,8 @@ def line_about(event: Event, state: State, language: Language) -> str | None:
     booking: Booking | None = getattr(event, "booking", None)
     if labels is None or booking is None:
         return None
+    if isinstance(event, BookingMoved) and event.cause == "time-zone":
+        return None  # The local time is unchanged, and a whole office's bookings would flood the chat.
     if isinstance(event, BookingMoved) and event.cause:
         labels = _CAUSES[event.cause]
     line = f"{labels[language]}: {_place(state, booking, language)}"

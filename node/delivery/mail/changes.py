@@ -29,6 +29,7 @@ _SENTENCES: dict[Language, dict[str, str]] = {
         "added": "Dates have been added to the series.",
         "restored": "{now} is part of the series again.",
         "dropped": "Other dates of the series are cancelled.",
+        "time-zone": "The rules of the time zone have changed. The local time stays the same, and this email updates your calendar.",
         "ends": "The series now ends on {now}.",
     },
     "ru": {
@@ -44,6 +45,7 @@ _SENTENCES: dict[Language, dict[str, str]] = {
         "added": "В серию добавлены даты.",
         "restored": "Отменённая дата снова в серии: {now}.",
         "dropped": "Некоторые другие даты серии отменены.",
+        "time-zone": "Правила часового пояса изменились. Местное время осталось прежним, а это письмо обновит ваш календарь.",
         "ends": "Теперь последняя дата серии — {now}.",
     },
 }

@@ -43,6 +43,7 @@ from deskraft.statemachine.delivery.notifications.model import ColleagueBooked, 
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.statemachine.spaces.time_zones.model import BookingShifted
 from deskraft.statemachine.state import State
 
 # The Unicode general categories of control, formatting and line-separator characters.
@@ -112,6 +113,11 @@ def about(event: Event, state: State, reader: Reader, dates: Sequence[Booking] =
         case BookingMoved(before=before, cause="ended"):
             struck = _facts(state, reader, (before,))[:2]
             return email("moved", *texts.ended, struck=struck)
+        case BookingMoved(cause="time-zone"):
+            return email("moved", *texts.clocks_changed)
+        case BookingShifted(booked_minutes=minutes):
+            opening = texts.shifted.format(time=localization.time_of_day(reader, minutes))
+            return email("affected", texts.affected[0], opening, remarks=(texts.still_valid,))
         case BookingMoved(by_user_id=by, cause="declined", reason=reason):
             subject, opening = texts.change_declined
             opening = opening if by else texts.change_lapsed

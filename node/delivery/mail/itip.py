@@ -18,13 +18,13 @@ from dataclasses import dataclass, replace
 from datetime import date, datetime, timedelta, timezone
 from typing import NamedTuple
 from urllib.parse import quote
-from zoneinfo import ZoneInfo
 
 import msgspec
 
 from deskraft.node.delivery.icalendar import content, event_lines, instant, parameter, text
 from deskraft.node.delivery.mail.recurrence import recurrence_of
 from deskraft.node.delivery.vtimezone import YearlyZone
+from deskraft.node.time_zones import zone_of
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookingChange
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -221,7 +221,7 @@ def _recurrence_id(series: SeriesPart, day: date) -> datetime:
 
 def local_start(place: Booking | BookingChange | Alternative, zone_name: str) -> datetime:
     """Return the start of a booking, of a step in its history or of a pattern, in the given time zone."""
-    return datetime.fromtimestamp(place.start_cell * CELL_SECONDS, ZoneInfo(zone_name))
+    return datetime.fromtimestamp(place.start_cell * CELL_SECONDS, zone_of(zone_name))
 
 
 def _local(name: str, moment: datetime) -> str:

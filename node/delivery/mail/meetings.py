@@ -36,6 +36,7 @@ from deskraft.node.delivery.mail.mailboxes import (
 from deskraft.node.delivery.mail.schedule import schedule_of
 from deskraft.statemachine.accounts.users.admission import is_admitted
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingAffected
+from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.rooms.invitations import title_checksum
 from deskraft.statemachine.booking.rooms.model import (
     Alert,
@@ -179,6 +180,9 @@ def meeting_email(
     if not dates:
         return None
     attended = attended_dates(state, due) if due.series_id else []
+    is_zone_move = not is_cancelled and due.changes == Changes(("time-zone",))
+    if is_zone_move and due.user_id == due.booking.user_id:  # The series may be a desk's.
+        return about(BookingMoved(dates[0], dates[0], "", due.at_ms, "time-zone"), state, reader, dates)
     title = title_of(state, dates[0]) if due.series_id and not is_cancelled else _visible_title(due, state)
     summary, facts = _summary(state, reader, dates, title, due.user_id, people=not is_cancelled)
     if not is_cancelled:
@@ -192,7 +196,7 @@ def meeting_email(
     if not is_cancelled and any(date.status == "requested" for date in dates):
         remarks.append(texts.unconfirmed)
     can_decline = due.user_id != due.booking.user_id and bool(due.user_id or page)
-    if not is_cancelled and can_decline:
+    if not is_cancelled and not is_zone_move and can_decline:
         remarks.append(texts.how_to_decline)
     email = MailContent(
         reader.language,
@@ -239,7 +243,9 @@ def _opening(
         changes = Changes()
     if changes.kinds:
         notice = "updated"
-    if "restored" in changes.kinds:
+    if changes == Changes(("time-zone",)):
+        opening = ""  # The meeting itself has not changed.
+    elif "restored" in changes.kinds:
         opening = texts.restored
     elif notice == "cancelled" and others and len(dates) == 1:
         opening = texts.date_cancelled

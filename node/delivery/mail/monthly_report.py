@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import Counter
 from datetime import UTC, datetime
-from zoneinfo import ZoneInfo
 
 from babel.dates import format_date
 from babel.units import format_unit
@@ -19,6 +18,7 @@ from deskraft.node.booking_statistics import Figures, Span, all_batches, confirm
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail.content import Fact, MailContent
 from deskraft.node.delivery.mail.wording import WORDS
+from deskraft.node.time_zones import zone_of
 from deskraft.statemachine.booking.policies import is_staff
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -99,7 +99,7 @@ def _describe(line: str, figures: Figures, minutes: int, language: Language) -> 
 
 
 def _span(space: Space, month: int) -> Span:
-    zone = ZoneInfo(space.timezone)
+    zone = zone_of(space.timezone)
     first, end = (
         int(datetime(month_number // 12, month_number % 12 + 1, 1, tzinfo=zone).timestamp()) // CELL_SECONDS
         for month_number in (month, month + 1)

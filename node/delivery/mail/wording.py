@@ -29,6 +29,8 @@ class Words(NamedTuple):
     change_declined: tuple[str, str]
     change_lapsed: str
     change_waits: str
+    clocks_changed: tuple[str, str]
+    shifted: str
     moved_for_you: str
     moved_by_deputy: str
     cancelled: tuple[str, str]
@@ -87,6 +89,12 @@ WORDS: dict[Language, Words] = {
         change_declined=("Change declined: {what}", "A staff member declined the change. Your original booking still stands."),
         change_lapsed="The change was not approved in time. Your original booking still stands.",
         change_waits="The change needs staff approval. If it is declined, you keep your original booking.",
+        clocks_changed=(
+            "Calendar update: {what}",
+            "The rules of the time zone have changed. Your booking keeps its local time, and this email updates your calendar.",
+        ),
+        shifted="The rules of the time zone have changed. You booked {time} local time, but those hours are no longer "
+        "available, so your booking now has the time below.",
         moved_for_you="A staff member moved your booking.",
         moved_by_deputy="Your booking was moved by someone you authorised.",
         cancelled=("Cancelled: {what}", "You cancelled your booking."),
@@ -153,6 +161,12 @@ WORDS: dict[Language, Words] = {
         change_declined=("Изменение отклонено: {what}", "Сотрудник отклонил изменение. Прежняя бронь остаётся в силе."),
         change_lapsed="Изменение не подтвердили вовремя. Прежняя бронь остаётся в силе.",
         change_waits="Изменение должен подтвердить сотрудник. Если его отклонят, прежняя бронь останется в силе.",
+        clocks_changed=(
+            "Обновление календаря: {what}",
+            "Правила часового пояса изменились. Местное время вашей брони осталось прежним, а это письмо обновит ваш календарь.",
+        ),
+        shifted="Правила часового пояса изменились. Вы бронировали на {time} по местному времени, но эти часы уже "
+        "недоступны, поэтому теперь у брони время, указанное ниже.",
         moved_for_you="Сотрудник перенёс вашу бронь.",
         moved_by_deputy="Вашу бронь перенёс человек, которому вы доверили бронирование.",
         cancelled=("Отменено: {what}", "Вы отменили бронь."),

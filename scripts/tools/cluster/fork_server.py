@@ -57,7 +57,7 @@ def _build_routes() -> None:
 
 def _fill_caches() -> None:
     _module("timezone_data").prefer_newer_timezone_data()
-    _module("api.core.zone_offsets").offsets_of(_module("api.core.local_time").zone_of("Europe/Moscow"))
+    _module("node.time_zones").own_offsets("Europe/Moscow")
     importlib.import_module("zxcvbn").zxcvbn("a pass phrase of 2030")
     for record in _module("statemachine.record").Record.__subclasses__():
         _module("statemachine.record_types").annotations_of(record)

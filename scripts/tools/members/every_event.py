@@ -93,6 +93,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceRevised,
     SpaceRules,
 )
+from deskraft.statemachine.spaces.time_zones.model import BookingShifted
 
 AT_MS = 1_800_000_000_005  # 2027-01-15 08:00:00.005 UTC
 START_CELL = 6_000_000  # 2027-01-15 08:00 UTC, as a five-minute cell index.
@@ -121,6 +122,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     BookingMoved(_BOOKING, _BEFORE, "ann", AT_MS),
     BookingCancelled(_CANCELLED, "root", AT_MS, "a burst pipe"),
     BookingAffected(_BOOKING, "closed", AT_MS),
+    BookingShifted(_BOOKING, "bob", 540, AT_MS),
     BookingCheckedIn(_BOOKING, "ann", AT_MS),
     BookingNoted(_BOOKING, "ann", AT_MS),
     BookingReleased(_RELEASED, AT_MS),

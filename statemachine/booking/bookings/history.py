@@ -96,6 +96,11 @@ def is_checked_in(tables: Tables, booking: Booking) -> bool:
     return False
 
 
+def is_zone_move(step: BookingChange) -> bool:
+    """Return whether a step moved a booking back to its local time after new time zone data."""
+    return step.kind == "moved" and not step.by_user_id
+
+
 def placed_at_ms(tables: Tables, booking: Booking) -> int:
     """Return the time at which the booking got its current start."""
     at_ms = booking.created_at_ms

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.record import Record
 
-Cause = Literal["", "ended", "declined"]
+Cause = Literal["", "ended", "declined", "time-zone"]
 
 
 class MoveBooking(Record, frozen=True, tag=31):
@@ -32,7 +32,8 @@ class EndBooking(Record, frozen=True, tag=220):
 class BookingMoved(Record, frozen=True, tag="booking-moved"):
     """A booking's seat, time or length changed; `before` is the booking before the change. `cause` is `ended` if the owner left
     early. It is `declined` if the booking reverted to its approved seat and time, because staff declined a change (with
-    `reason`) or did not answer in time (no `by_user_id`).
+    `reason`) or did not answer in time (no `by_user_id`). It is `time-zone` if new time zone data changed the
+    instant of the booking's local time.
 
     While a change awaits approval, the booking also holds the seat and time in `approved`. `freed` is the approved time that
     the booking additionally held before this event. If a running booking changed seats, its past time stays on the old seat as

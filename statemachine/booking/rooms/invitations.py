@@ -206,6 +206,22 @@ def queue_for_owner(tables: Tables, context: ApplyContext, booking: Booking, kin
         )
 
 
+def is_in_owners_series(tables: Tables, booking: Booking) -> bool:
+    """Return whether the booking is a date of a series that is a single entry in its owner's calendar."""
+    series = tables.bookings.series_of(booking)
+    calendar = None if series is None else tables.bookings.calendars.get(series.id)
+    return calendar is not None and calendar.includes_owner
+
+
+def queue_series_for_owner(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """Merge the time zone move of a series' date into one email to its owner. The dates move in several entries."""
+    if is_in_owners_series(tables, booking):
+        owner = Attendee(
+            number=0, user_id=booking.user_id, name="", email="", series=series_date(tables, booking)
+        )
+        queue(tables, context, booking, owner, "updated", Changes(("time-zone",)))
+
+
 def queue_for_all(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """Queue an update after a series' attendees changed, for every participant who has the series as one calendar entry."""
     meeting = tables.meetings.by_booking.get(booking.id)
@@ -280,6 +296,9 @@ def send(tables: Tables, context: ApplyContext, key: str) -> None:
         due_ms = now_ms
     elif tables.version >= gates.ONE_EMAIL_PER_CAUSE and tables.pending_changes.running():
         due_ms = now_ms + CHANGE_WAIT_MS
+    elif pending.series_id and (shift := tables.shift_in(booking.space_id)) is not None:
+        # More dates may move. The delay doubles, so that many waiting emails do not slow the move.
+        due_ms = now_ms + max(CHANGE_WAIT_MS, now_ms - shift.at_ms)
     else:
         due_ms = now_ms if pending.alert else _take_turn(tables, pending, booking.user_id, now_ms)
     if due_ms > now_ms:

@@ -71,6 +71,8 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
     current = tables.waitlist.by_id.get(waiter.id)
     if current is None or current.status != "waiting":
         return False  # The waitlist entry was already promoted or ended in this log entry.
+    if tables.shift_in(want.space_id) is not None:
+        return False  # A booking may yet move to these hours. The whole waitlist is tried after the moves.
     account_status = tables.accounts.statuses.get(waiter.user_id)
     if (
         account_status is not None and account_status.blocked_at_ms > 0

@@ -28,7 +28,7 @@ _SNAPSHOT_ORDER = """
     feed sinks held dead_letters notifications reminders codes_asked declined mail_texts bursts postponed
     rechecks refits booking_details meetings series_calendars pending_invitations guests_forgotten
     organisation
-    backup_schedule cluster_flags suspended_steps requests pending_changes zone_data assignment_zones
+    backup_schedule cluster_flags suspended_steps requests pending_changes zone_data zone_shifts assignment_zones
     assignments registration lapse_sweep unused_accounts invitations tokens service_accounts data_keys
     signing_keys factors factor_policy sso_settings providers identities applicants provider_sessions
     used_flows resets pass_accounts pass_payments pass_ledger pass_ledger_count pass_ledger_swept

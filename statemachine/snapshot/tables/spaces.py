@@ -17,7 +17,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceRules,
     named_groups,
 )
-from deskraft.statemachine.spaces.time_zones.model import ZoneData
+from deskraft.statemachine.spaces.time_zones.model import ZoneData, ZoneShift
 from deskraft.statemachine.store.frozen_view import listed, nested, one_by_one
 from deskraft.statemachine.store.tables import Tables
 
@@ -117,3 +117,12 @@ def _load_pending_change(tables: Tables, change: PendingChange) -> None:
 )
 def _load_zone_data(tables: Tables, data: ZoneData) -> None:
     tables.zone_data[data.zone] = (*tables.zone_data.get(data.zone, ()), data)
+
+
+@table(
+    "zone_shifts", ZoneShift, lambda tables, _: one_by_one(tables.zone_shifts.by_zone.values()), NOT_PERSONAL
+)
+def _load_zone_shift(tables: Tables, shift: ZoneShift) -> None:
+    require(shift.zone not in tables.zone_shifts.by_zone, "duplicate move of a time zone's bookings")
+    require(len(tables.zone_data.get(shift.zone, ())) > 1, "move of bookings without new time zone data")
+    tables.zone_shifts.put(shift)

@@ -49,7 +49,7 @@ def offset_at(offsets: Offsets, cell: int) -> int:
 
 def day_start(offsets: Offsets, day: int) -> int:
     """Return the first cell of a local date, given as its ordinal."""
-    return _first_cell(offsets, (day - EPOCH_DAY) * CELLS_PER_DAY)
+    return first_cell(offsets, (day - EPOCH_DAY) * CELLS_PER_DAY)
 
 
 def periods_at(offsets: Offsets, cell: int) -> tuple[tuple[int, int], tuple[int, int]]:
@@ -57,7 +57,7 @@ def periods_at(offsets: Offsets, cell: int) -> tuple[tuple[int, int], tuple[int,
     day = (cell + offset_at(offsets, cell)) // CELLS_PER_DAY
     monday, first = day - (day + EPOCH_DAY - 1) % DAYS_OF_WEEK, first_of_month(day)
     days = monday, monday + DAYS_OF_WEEK, first, first_of_month(first + 31)
-    edges = [_first_cell(offsets, boundary * CELLS_PER_DAY) for boundary in days]
+    edges = [first_cell(offsets, boundary * CELLS_PER_DAY) for boundary in days]
     return (edges[0], edges[1]), (edges[2], edges[3])
 
 
@@ -117,10 +117,10 @@ def _same_clocks(one: Offsets, other: Offsets, start_cell: int, end_cell: int) -
 def _open_cells(offsets: Offsets, hours: Hours, day: int) -> tuple[int, int]:
     midnight = day * CELLS_PER_DAY
     opens, closes = -(-hours.opens_minutes // CELL_MINUTES), hours.closes_minutes // CELL_MINUTES
-    return _first_cell(offsets, midnight + opens), _first_cell(offsets, midnight + closes)
+    return first_cell(offsets, midnight + opens), first_cell(offsets, midnight + closes)
 
 
-def _first_cell(offsets: Offsets, local_cell: int) -> int:
+def first_cell(offsets: Offsets, local_cell: int) -> int:
     """Return the first UTC cell at which the local time is `local_cell` or later."""
     at = max(0, bisect_right(offsets, local_cell - CELLS_PER_DAY, key=_since_cell) - 1)
     while True:

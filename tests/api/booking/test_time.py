@@ -26,7 +26,7 @@ from deskraft.api.core.local_time import (
     zone_of,
 )
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.node.time_zones import offsets_of
 from deskraft.statemachine.booking.bookings.placement import validate_slots
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.closing import periods_at

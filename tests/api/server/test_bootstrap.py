@@ -54,7 +54,7 @@ def test_invalid_admin_password_error_is_one_line_naming_env_variable() -> None:
 
 
 async def test_only_a_new_cluster_waits_for_its_newest_rules(node: Node) -> None:
-    await note_zones(node.replica, set())
+    await note_zones(node.replica)
     node.replica.is_founding = True
     assert (await node.get("/readyz")).status == 200
     node.replica.state.version -= 1

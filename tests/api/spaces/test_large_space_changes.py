@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from deskraft.api.core.local_time import open_cells, zone_of
-from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.node.time_zones import offsets_of
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, closed_around
 from deskraft.statemachine.spaces.spaces.model import CLOSED, Hours, Timetable

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.node.time_zones import offsets_of
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from tests.api.support.imports import import_table

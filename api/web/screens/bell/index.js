@@ -11,7 +11,7 @@ import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { Dismissed, onUser, user } from "../../lib/session.js";
 import { spaceName, spaces } from "../../lib/spaces.js";
-import { localMoment } from "../../lib/time.js";
+import { localMoment, timeName } from "../../lib/time.js";
 import { placeName } from "../mine/labels.js";
 
 const PATH = "/api/v1/me/inbox";
@@ -20,6 +20,7 @@ const TYPES = [
   "deskraft.waitlist",
   "deskraft.meeting",
   "deskraft.user.calendar-closed",
+  "deskraft.user.booking-shifted",
   "deskraft.user.colleague-booked",
   "deskraft.user.maker-left",
   "deskraft.user.requests-waiting",
@@ -105,7 +106,12 @@ function textOf({ type, data, title, name, others }) {
     return translate(`bell.told.${type}`, { ended: data.ended, kept: data.kept });
   const space = spaceName(data.space_id);
   const key = type === "meeting.declined" && name ? "bell.declinedBy" : `bell.told.${type}`;
-  const what = translate(key, { count: data.waiting, space, who: name });
+  const what = translate(key, {
+    count: data.waiting,
+    space,
+    who: name,
+    time: timeName(data.booked_time ?? ""),
+  });
   if ("waiting" in data || !data.space_id) return what;
   const hasReason = ["booking.cancelled", "booking.declined"].includes(type) && data.reason;
   return [
@@ -126,7 +132,8 @@ function itemsOf(events) {
     .map((event) => {
       const type = event.type
         .replace("deskraft.", "")
-        .replace("meeting.notified", `meeting.${event.data.notice}`);
+        .replace("meeting.notified", `meeting.${event.data.notice}`)
+        .replace("booking.moved", event.data.cause === "time-zone" ? "booking.clocks-changed" : "$&");
       const isOwn = event.data.by_user_id === inbox.userId || BY_ONESELF.includes(type);
       return { ...event, type, isOwn, index: Number(event.id.split(".")[0]) };
     })

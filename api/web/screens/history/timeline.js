@@ -35,7 +35,8 @@ export function showTimeline(booking, box) {
 
 /** Build one timeline entry. `names` maps the ids of the user's deputies to their names. */
 function line(step, before, names) {
-  const kind = step.kind === "confirmed" && before ? "approved" : step.kind;
+  const isZoneMove = step.kind === "moved" && !step.by_user_id;
+  const kind = isZoneMove ? "clocks-changed" : step.kind === "confirmed" && before ? "approved" : step.kind;
   const placed = ["requested", "confirmed", "promoted", "moved", "ended", "change-declined"].includes(kind);
   const place = ({ seat_id: seat, space_id: space, starts_at: from, ends_at: to }) =>
     `${seatName(space, seat)}, ${dayName(from)}, ${hoursName(from, to)}`;

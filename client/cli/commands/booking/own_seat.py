@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, NamedTuple
-from zoneinfo import ZoneInfo
 
 from deskraft.client.cli import context, render, terminal
+from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.client.models import Alternative, Booking, Problem, Slot, Space
 from deskraft.wire.names import NameIndex
@@ -74,7 +74,7 @@ def wanted_in(
 
 def _instant(space: Space, date: str, clock: str) -> datetime:
     hours, minutes = map(int, clock.split(":")[:2])  # A day may end at 24:00.
-    midnight = datetime.fromisoformat(date).replace(tzinfo=ZoneInfo(space.timezone))
+    midnight = datetime.fromisoformat(date).replace(tzinfo=zone_of(space))
     return (midnight + timedelta(hours=hours, minutes=minutes)).astimezone(UTC)
 
 

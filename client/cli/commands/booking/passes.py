@@ -8,7 +8,6 @@ from collections.abc import Iterable
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
-from zoneinfo import ZoneInfo
 
 import click
 
@@ -17,6 +16,7 @@ from deskraft.client.cli.commands.booking import plan_changes
 from deskraft.client.cli.commands.booking.bookings import user_id_of
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.cli.pass_amounts import UNIT_NAMES, amount_text, reason_text
+from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.private_files import write_private
 from deskraft.wire.passes import (
     TYPED_AMOUNT,
@@ -93,7 +93,7 @@ def cost(space_id: str, seat: str, date: str, time: str, slots: int) -> None:
         raise click.UsageError("give a date such as 2026-12-01 and a time such as 10:00") from None
 
     async def work(client: Client) -> CostView:
-        zone = ZoneInfo((await client.space(space_id)).timezone)
+        zone = zone_of(await client.space(space_id))
         return await client.passes.cost(space_id, seat, start.replace(tzinfo=zone), slots)
 
     price = context.run(work, hints.advise)

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from email.utils import parseaddr
 from typing import TYPE_CHECKING, Any
-from zoneinfo import ZoneInfo
 
 import click
 
@@ -16,6 +15,7 @@ from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
 from deskraft.client.cli.people import named
+from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.errors import Refused
 from deskraft.client.models import (
     Alternative,
@@ -230,7 +230,7 @@ async def _offer(
             else f"there is no room {seat_id}"
         )
     space, seat = matches[0]
-    start = datetime.fromisoformat(f"{date}T{time}").replace(tzinfo=ZoneInfo(space.timezone))
+    start = datetime.fromisoformat(f"{date}T{time}").replace(tzinfo=zone_of(space))
     if start.utcoffset() != start.replace(fold=1).utcoffset():
         raise click.UsageError(f"the clocks change then, so {time} is ambiguous or does not exist")
     slots = -(-minutes // space.slot_minutes)

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from datetime import datetime, time, timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+from zoneinfo import ZoneInfo
 
 import click
 
 from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
+from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.models import Outage, Seat
 from deskraft.wire import typed
 
@@ -248,7 +249,7 @@ def out(space_id: str, seat_id: str, begins: str, ends: str, **terms: Any) -> No
         space = (await premises.space(space_id)).space
         outages = next((candidate.outages for candidate in space.seats if candidate.id == seat_id), [])
         new_outage = Outage(
-            _instant(begins, space.timezone), _instant(ends, space.timezone), terms["reason"] or None
+            _instant(begins, zone_of(space)), _instant(ends, zone_of(space)), terms["reason"] or None
         )
         return await premises.revise_seat(
             space_id, seat_id, outages=[*outages, new_outage], if_match=space.revision, **how
@@ -272,11 +273,7 @@ def back(space_id: str, seat_id: str) -> None:
     show_change(change, f"{seat_id} is in service.")
 
 
-def _instant(text: str, timezone: str) -> datetime:
-    try:
-        zone = ZoneInfo(timezone)
-    except (ZoneInfoNotFoundError, OSError):
-        raise click.UsageError(f"this machine does not know the zone {timezone}") from None
+def _instant(text: str, zone: ZoneInfo) -> datetime:
     day_text, _, clock_text = text.strip().partition(" ")
     day, minutes = typed.parse_day(day_text, datetime.now(zone).date()), typed.parse_clock(clock_text)
     if day is None or minutes is None:

@@ -23,6 +23,7 @@ from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
     requests,
     rooms,
     service_secrets,
+    time_zones,
     timers,
 )
 from scripts.tools.benchmarks.worst.meters import Meter, Work

@@ -248,6 +248,9 @@ class Housekeeping:
         yield AddKiosk(name, ATTIC, "", name, False, _hash(f"kiosk {name}")), ADMINISTRATOR
         yield PutMailText(MailText(ATTIC, "en", "confirmed", name, "")), ADMINISTRATOR
         yield NoteZoneData(ZONE, OFFSETS), NODE
+        # Newer data differs only in the distant future, so its move passes over the space without changing it.
+        release = 3000 + len(self.operations)
+        yield NoteZoneData(ZONE, (*OFFSETS, (MAX_CELL - release, 12)), f"{release}a"), NODE
         yield AddPicturePart(name.encode()), ADMINISTRATOR
         parts = tuple(part.id for part in self._state.spaces.unused_parts())[-1:]
         yield PutPicture(ATTIC, "", "image/png", 8, 8, 8, b"", parts, ()), ADMINISTRATOR

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from deskraft.api.core.local_time import grid_for
-from deskraft.api.core.zone_offsets import offsets_of
+from deskraft.node.time_zones import offsets_of
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.passes import store
 from deskraft.statemachine.booking.passes.prices import dated
