@@ -23,7 +23,7 @@ from deskraft.api.core.transport.responses import empty_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.addresses import is_released, opens_by_address
-from deskraft.statemachine.accounts.password_recovery.advice import listed_address
+from deskraft.statemachine.accounts.password_recovery.advice import listed_address, paused_address
 from deskraft.statemachine.accounts.password_recovery.model import (
     Advice,
     AskReset,
@@ -72,7 +72,7 @@ async def request_reset(context: RequestContext, body: AskResetBody) -> web.Resp
     """Returns 202 for any login. If the account has a confirmed email address, or was imported with an address and never used,
     a reset link is mailed there, at most five times a day. The link works once, within 30 minutes.
 
-    An address that a staff list has changed or put in doubt gets an email that says what to do, and no link.
+    An address that is paused or in doubt, or that a staff list has only just given, gets an email that says what to do, and no link.
     """
     services = context.services
     state = await context.read_state()
@@ -108,14 +108,21 @@ def _addressee(state: State, name: str, now_ms: int) -> tuple[str, Advice | None
         return user_id, Advice(held_row=row.key)
     notifications = state.notifications
     holder_ids = (*notifications.by_address.get(address, ()), *notifications.by_next_address.get(address, ()))
+    for holder_id in holder_ids:
+        if paused_address(state, holder_id).lower() == address and may_have_password(state, holder_id):
+            return holder_id, Advice(is_for_paused=True)
     advised_ids = [
         holder_id for holder_id in holder_ids if listed_address(state, holder_id).lower() == address
     ]
     if user is not None:
         advised_ids.append(user.id)
     for advised_id in advised_ids:
-        if listed_address(state, advised_id) and may_have_password(state, advised_id):
+        if not may_have_password(state, advised_id):
+            continue
+        if listed_address(state, advised_id):
             return advised_id, Advice()
+        if paused_address(state, advised_id):
+            return advised_id, Advice(is_for_paused=True)
     return user_id, None
 
 

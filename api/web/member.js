@@ -10,6 +10,7 @@ import { install } from "./lib/install.js";
 import en from "./locales/en.json" with { type: "json" };
 import ru from "./locales/ru.json" with { type: "json" };
 import account from "./screens/account/index.js";
+import { askForCodeWhilePaused } from "./screens/account/paused_emails.js";
 import securityLog from "./screens/account/security_log.js";
 import bookingParts from "./screens/book/member_parts.js";
 import cluster from "./screens/cluster/index.js";
@@ -32,6 +33,7 @@ install();
 prepareHandOver();
 offerSetup();
 followAccountLocale();
+askForCodeWhilePaused();
 deliverViews("member", [
   rooms,
   mine,

@@ -78,6 +78,12 @@ class ImportView(Struct, frozen=True):
         ),
     ] = 0
     ending_fixed_desks: Annotated[int, Meta(description="Fixed desks that end likewise.")] = 0
+    emails_paused: Annotated[
+        int,
+        Meta(
+            description="People whose emails pause, or stay paused on their return, until they prove an address."
+        ),
+    ] = 0
 
 
 class ImportJobView(Struct, frozen=True):

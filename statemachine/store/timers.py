@@ -26,6 +26,7 @@ REFUND_DUE = "y:"
 DEPARTURE_DUE = "l:"
 MAKERS_DUE = "d:"
 SHIFT_DUE = "z:"
+ADDRESS_REVIEW_DUE = "a:"
 # Stale heap entries allowed beyond twice the number of live timers.
 STALE_DUES_KEPT = 1_000
 

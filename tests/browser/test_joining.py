@@ -11,6 +11,7 @@ from tests.api.support.cluster import services_of
 from tests.api.support.delivery import open_mail_sink
 from tests.api.support.paths import FACTOR_POLICY
 from tests.api.support.second_factors import enrol_app, next_code
+from tests.api.support.staff_lists import id_by_login
 from tests.browser.assertions import expect
 from tests.browser.booking import stage
 from tests.browser.conftest import OpenPage
@@ -87,8 +88,8 @@ async def test_joining_by_email_turns_topics_on_and_a_later_login_keeps_them_off
         await change_settings(node, admin, registration="domain", mail_domains=["example.org"])
         assert (await node.post("/api/v1/auth/invitation", {"address": ADDRESS})).status == 202
     page = await open_form(node, open_page, mailed_code(node))
-    async with page.expect_response(lambda response: response.request.method == "PUT"):
-        await press(page, "Register")
+    await press(page, "Register")
+    await expect(stage(page)).to_be_visible()
     assert topics(node) == USUAL_TOPICS
     await expect_email_status(page, f"Emails go to {ADDRESS}")
 
@@ -102,21 +103,21 @@ async def test_joining_by_email_turns_topics_on_and_a_later_login_keeps_them_off
     assert topics(node) == ()
 
 
-async def test_topics_are_turned_on_after_a_reload_and_the_required_enrolment(node, open_page):
+async def test_language_is_stored_after_a_reload_and_the_required_enrolment(node, open_page):
     page = await join_where_a_factor_is_required(node, open_page)
     await page.reload()
-    async with page.expect_response(lambda response: response.request.method == "PUT"):
+    async with page.expect_response(lambda response: "language" in (response.request.post_data or "")):
         await enrol(node, page)
-    assert topics(node) == USUAL_TOPICS
+    assert node.replica.state.accounts.choices[id_by_login(node, "ivy")].language == "en"
 
 
-async def test_enrolment_after_a_later_login_turns_no_topic_on(node, open_page):
+async def test_enrolment_after_a_later_login_keeps_the_usual_topics(node, open_page):
     page = await join_where_a_factor_is_required(node, open_page)
     await log_out(page)
     await log_in(page, "ivy", PASSWORD)
     await enrol(node, page)
-    await expect_email_status(page, "No topics are on")
-    assert topics(node) == ()
+    await expect_email_status(page, f"Emails go to {ADDRESS}")
+    assert topics(node) == USUAL_TOPICS
 
 
 async def test_logged_in_member_is_told_that_an_invitation_does_not_change_the_account(node, open_page):

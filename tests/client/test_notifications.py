@@ -20,6 +20,7 @@ NOW: dict[str, Any] = {
     "available": True,
     "monthly_report": False,
     "kept_address": None,
+    "paused": None,
 }
 
 

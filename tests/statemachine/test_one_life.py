@@ -16,6 +16,7 @@ STEPS = (
     Life.is_imported, Life.is_imported, Life.gets_address_from_list, Life.is_invited, Life.opens_earlier_link,
     Life.accepts_link, Life.registers, Life.resets, Life.signs_on, Life.signs_on_unverified,
     Life.mistypes_address, Life.turns_emails_off, Life.changes_address, Life.is_blocked, Life.is_unblocked, Life.is_erased,
+    Life.enters_new_code,
 )  # fmt: skip
 
 

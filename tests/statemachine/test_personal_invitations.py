@@ -42,9 +42,7 @@ def test_invitation_link_works_once_and_confirms_address_only_if_sent_by_email(
     assert accept(world, "link", "second") == "invitation-ended"
     assert world.state.accounts.users["kim"].password_hash == "first"
     assert world.state.notifications.settings["kim"].confirmed == by_mail
-    assert ("confirmed" in world.state.notifications.settings["kim"].kinds) == by_mail, (
-        "meetings reach who joined by mail"
-    )
+    assert "confirmed" in world.state.notifications.settings["kim"].kinds
     assert_valid(world)
 
 

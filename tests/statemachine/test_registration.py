@@ -19,6 +19,7 @@ from deskraft.statemachine.accounts.registration.model import (
 from deskraft.statemachine.accounts.users.model import Role, SetBlocked, SetRole, User
 from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
 from deskraft.statemachine.delivery.address_consent.rules import mailbox_of
+from deskraft.statemachine.delivery.notifications.model import USUAL_KINDS
 from deskraft.statemachine.limits import ASKED_INVITATION_MS, MAX_CODES_PER_ADDRESS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
@@ -164,7 +165,7 @@ def test_address_in_allowed_domain_gets_invitation() -> None:
         "Carl@Example.org",
         "ru",
         True,
-        (),
+        USUAL_KINDS,
     )
     assert register(world, "dora", "a1").code == "invitation-ended"
     assert_valid(world)

@@ -49,8 +49,7 @@ def _is_proved_member(state: State, claims: Claims) -> bool:
     return (
         owner is not None
         and proves_address(state.sso.providers[claims.provider_id], claims)
-        and state.notifications.settings[owner.id].confirmed
-        and not addresses.is_in_doubt(state, owner.id)
+        and addresses.is_trusted(state, owner.id)
         and owner.role != "admin"
         and claims.provider_id not in state.sso.by_user.get(owner.id, ())
     )

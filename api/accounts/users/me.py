@@ -50,7 +50,7 @@ from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view
 from deskraft.node.contacts import has_opted_out
 from deskraft.node.replica import Replica
-from deskraft.statemachine.accounts.addresses import has_joined
+from deskraft.statemachine.accounts.addresses import has_joined, is_paused
 from deskraft.statemachine.accounts.departures.desks import holds_desks
 from deskraft.statemachine.accounts.personal_invitations.rules import open_invitation
 from deskraft.statemachine.accounts.security_log.model import SecurityRecord
@@ -316,6 +316,7 @@ def profile_view(state: State, user: User) -> ProfileView:
         sessions=len(state.accounts.sessions_by_user.get(user.id, ())),
         staff_of=staff_of(state, user.id),
         groups=group_names(state, state.accounts.groups_of(user.id)),
+        address_paused=is_paused(state, user.id),
         factors=len(factors_of(state, user.id)),
         limits=_limits_view(state, user.id),
         email=state.notifications.imported_address(user.id) or None,

@@ -14,7 +14,7 @@ from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.api.core.views.people import tidy_name
 from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
-from deskraft.statemachine.accounts.addresses import owner_of
+from deskraft.statemachine.accounts.addresses import unpaused_owner_of
 from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit
 from deskraft.statemachine.booking.attendee_edits.rules import edited
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -102,7 +102,7 @@ def edit_of(
         owner.id: Invitee(name=guest.name, email=guest.email)
         for booking_id in booking_ids
         for key, guest in listed_in(state.meetings.by_booking.get(booking_id)).items()
-        if guest.email and key not in leaving and (owner := owner_of(state, guest.email))
+        if guest.email and key not in leaving and (owner := unpaused_owner_of(state, guest.email))
     }
     invitees = tuple(as_guests.get(invitee.user_id, invitee) for invitee in added.invitees)
     return AttendeeEdit(replace(added, invitees=invitees, network=_network_of(context)), tuple(removed))
@@ -172,7 +172,9 @@ def _one_per_mailbox(
     """
     state = context.services.replica.state
     owners = {
-        invitee: owner for invitee in invitees if invitee.email and (owner := owner_of(state, invitee.email))
+        invitee: owner
+        for invitee in invitees
+        if invitee.email and (owner := unpaused_owner_of(state, invitee.email))
     }
     caller = state.accounts.users.get(context.identity().user_id)
     if not owners or caller is None:

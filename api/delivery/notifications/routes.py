@@ -22,8 +22,14 @@ from deskraft.api.delivery.notifications.schemas import ALL_KINDS, MORE_KINDS, C
 from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.node.delivery.mail.monthly_report import month_at
 from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.addresses import awaited_address, pause_cause
 from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
-from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, Notifications, SetNotifications
+from deskraft.statemachine.delivery.notifications.model import (
+    ConfirmAddress,
+    Notifications,
+    RequestCode,
+    SetNotifications,
+)
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import NotificationsView
@@ -85,7 +91,32 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
     try:
         return _respond(context, await submit(context, command, body))
     except ApiError as refusal:
-        raise _with_end(context, refusal, command) from None
+        raise _with_end(context, refusal, address, network) from None
+
+
+@ROUTES.post(
+    "/api/v1/me/notifications/code",
+    "Email me a code that confirms my address",
+    {200: NotificationsView},
+    problems=(
+        "not-found",
+        "address-changed",
+        "too-many-addresses",
+        "too-many-codes",
+        "too-many-from-network",
+        "address-declined",
+        "no-room",
+    ),
+)
+async def request_code(context: RequestContext, _: None) -> web.Response:
+    """Sends a code to the address that is new or paused, and changes no setting. If there is nothing to confirm, nothing is sent."""
+    state, user = await context.read_user()
+    address = _address_to_confirm(state, user.id)
+    network = context.services.throttle.name_of_client(context.client.address)
+    try:
+        return _respond(context, await submit(context, RequestCode(network), None))
+    except ApiError as refusal:
+        raise _with_end(context, refusal, address, network) from None
 
 
 @ROUTES.post(
@@ -98,13 +129,20 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
 )
 async def confirm_address(context: RequestContext, body: CodeBody) -> web.Response:
     state, user = await context.read_user()
-    settings = state.notifications.settings.get(user.id)
-    address = "" if settings is None else settings.entered
+    address = _address_to_confirm(state, user.id)
+    epoch = state.notifications.settings[user.id].code_epoch
+    if not context.services.address_codes.confirms(body.code, user.id, address, epoch):
+        raise ApiError("wrong-code", "Use the code in the latest email, or ask for a new one.")
+    return _respond(context, await submit(context, ConfirmAddress(address), body))
+
+
+def _address_to_confirm(state: State, user_id: str) -> str:
+    """Return the address that the user's codes are for. Raises `ApiError` if there is none."""
+    settings = state.notifications.settings.get(user_id)
+    address = settings and (settings.entered or (pause_cause(state, user_id) and settings.address))
     if not address:
         raise ApiError("not-found", "You have not set an email address.")
-    if not context.services.address_codes.confirms(body.code, user.id, address):
-        raise ApiError("wrong-code")
-    return _respond(context, await submit(context, ConfirmAddress(address), body))
+    return address
 
 
 def _respond(context: RequestContext, outcome: Outcome) -> web.Response:
@@ -112,11 +150,11 @@ def _respond(context: RequestContext, outcome: Outcome) -> web.Response:
     return json_response(_view(outcome.result, context.services.replica.state), context.index)
 
 
-def _with_end(context: RequestContext, refusal: ApiError, command: SetNotifications) -> ApiError:
+def _with_end(context: RequestContext, refusal: ApiError, address: str, network: str) -> ApiError:
     """Add `until` and `Retry-After` to the error if it comes from a limit that expires. Otherwise return the error unchanged."""
     replica = context.services.replica
     user_id, now_ms = context.identity().user_id, replica.now_ms()
-    violation = check_can_mail(replica.state, user_id, command.address, command.network, now_ms)
+    violation = check_can_mail(replica.state, user_id, address, network, now_ms)
     if violation is None or violation.code != refusal.code or not violation.until_ms:
         return refusal
     until = instant_of_ms(violation.until_ms).text
@@ -146,11 +184,12 @@ def notifications_view(state: State, user_id: str) -> NotificationsView:
 def _view(settings: Notifications, state: State) -> NotificationsView:
     return NotificationsView(
         settings.entered or None,
-        bool(settings.entered) and not settings.unconfirmed,
+        bool(settings.entered) and not awaited_address(state, settings),
         settings.language,
         [*settings.kinds, *settings.more],
         settings.remind_minutes,
         sends_mail(state),
         settings.report_month > 0,
         settings.address if settings.address != settings.entered else None,
+        pause_cause(state, settings.user_id),
     )

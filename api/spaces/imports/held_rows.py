@@ -16,7 +16,9 @@ from deskraft.api.spaces.imports.person import Person, StaffOptions, preview_val
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.reader.vocabulary import is_out
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.addresses import is_given_up
+from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.statemachine.limits import MAX_HELD_ACCOUNTS, MAX_HELD_ROWS
 from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows
 from deskraft.statemachine.spaces.imports.updates import listing_of
@@ -60,7 +62,7 @@ class Holding:
 
     def hold(
         self,
-        ledger: Ledger,
+        ledger: Ledger | None,
         row: Row,
         identity: Identity,
         doubt: LineView,
@@ -69,13 +71,17 @@ class Holding:
         is_matched: bool,
         is_contested: bool = False,
     ) -> None:
-        """Hold a row and its possible accounts.
+        """Hold a row and its possible accounts. Without a `ledger`, the row refuses the file, and only its doubt is noted.
 
         `is_matched` means that the row's account is known, and `is_contested` that a row with another name matches it too.
         """
-        self._record(
+        held_row = self._held_row(
             identity.key, identity, doubt, user_ids, is_matched=is_matched, is_contested=is_contested
         )
+        if ledger is None:
+            self._note_doubt(held_row)
+            return
+        self._record(held_row)
         self._skip(ledger, row, doubt, user_ids)
 
     def _skip(self, ledger: Ledger, row: Row, doubt: LineView, user_ids: list[str]) -> None:
@@ -117,15 +123,31 @@ class Holding:
                 pending.append(person.user_id)
         return ledger
 
-    def hold_address(self, person: Person, succeeded_ids: set[str]) -> None:
+    def hold_address(self, person: Person, succeeded_ids: set[str], people: dict[str, Person]) -> None:
         """Record that a row applies without its address, so that the administrators and the person hear of it.
 
-        Without `hold`, only an answer that the address's holder is somebody else (`Matcher.succeeded_ids`) puts it in doubt.
+        The address is paused in an account whose own row does not have it. If two rows have it, it is in doubt.
         """
-        owner_ids = self._owners([person.address])
-        is_passed_on = owner_ids & succeeded_ids or owner_ids & self._state.held_rows.doubted_ids
-        if len(self._rows) < MAX_HELD_ROWS and (self._options.hold or is_passed_on):
+        state = self._state
+        owner_ids = self._owners([person.address]) - {person.user_id}
+        passed_on_ids: set[str] = set()
+        stays_blocked = (
+            is_blocked(state, person.user_id) and person.has_left is None and not self._options.sync
+        )
+        if state.version < gates.ADDRESS_PAUSED or stays_blocked:
+            owner_ids &= succeeded_ids | state.held_rows.doubted_ids
+        else:
+            passed_on_ids = {
+                owner_id
+                for owner_id in owner_ids
+                if (own := people.get(state.accounts.users[owner_id].login_key)) is None
+                or own.address.lower() != person.address.lower()
+            }
+        if len(self._rows) < MAX_HELD_ROWS and (self._options.hold or owner_ids):
             self._record_person(person, LineView(person.line, "address-withheld", ""))
+            if row := self._rows.get(person.row_key):
+                passed_on_ids.intersection_update(row.doubted_ids)
+                self._rows[row.key] = replace(row, passed_on_ids=_union(passed_on_ids))
 
     async def to_store(
         self, table: Table, people: dict[str, Person], answered_addresses: set[str]
@@ -144,13 +166,17 @@ class Holding:
         if table.options.answers:
             applied_keys = {person.row_key async for person in paced(people.values())}
             earlier = [row for row in earlier if row.key not in applied_keys]
-        if self._options.hold:
-            earlier = await self._not_replaced(earlier, people)
+        # Without `hold`, this may be a team's old sheet, which does not correct the list of everybody.
+        remaining = await self._not_replaced(earlier, people)
+        remaining_keys = {row.key for row in remaining}
+        earlier = [
+            row for row in earlier if row.key in remaining_keys or not (self._options.hold or row.is_partial)
+        ]
         return self._unless_stored(await self._with_next_holders(earlier, people) | self._rows)
 
     def to_store_if_refused(self) -> HeldRows | None:
         """Return the stored rows with as many of this file's doubts as fit, or None. A refused file ends no doubt."""
-        if not self._options.hold:
+        if not self._options.hold and self._state.version < gates.ADDRESS_PAUSED:
             return None
         rows = dict(self._state.held_rows.by_key)
         room = MAX_HELD_ACCOUNTS - sum(map(_size, rows.values()))
@@ -202,9 +228,20 @@ class Holding:
     def _record_person(self, person: Person, doubt: LineView) -> None:
         addresses = [person.address] if person.address else []
         identity = Identity(login=person.login, employee_id="", addresses=addresses, name=person.name)
-        self._record(person.row_key, identity, doubt, [person.user_id], is_matched=not person.has_left)
+        is_matched = not person.has_left
+        self._record(self._held_row(person.row_key, identity, doubt, [person.user_id], is_matched=is_matched))
 
-    def _record(
+    def _record(self, row: HeldRow) -> None:
+        row = _joined(self._rows.get(row.key), row)
+        if not self.is_full:
+            self._rows[row.key] = row
+        self._note_doubt(row)
+
+    def _note_doubt(self, row: HeldRow) -> None:
+        if row.doubted_ids and len(self._doubting_rows) < MAX_HELD_ROWS:
+            self._doubting_rows[row.key] = _joined(self._doubting_rows.get(row.key), row)
+
+    def _held_row(
         self,
         key: str,
         identity: Identity,
@@ -213,7 +250,7 @@ class Holding:
         *,
         is_matched: bool,
         is_contested: bool = False,
-    ) -> None:
+    ) -> HeldRow:
         existing_ids = {user_id for user_id in user_ids if user_id in self._state.accounts.users}
         doubted_ids = self._addresses_in_doubt(
             identity, existing_ids, is_matched=is_matched and not is_contested
@@ -222,11 +259,9 @@ class Holding:
         if is_matched:
             question = _MATCHED + question
         row = HeldRow(key, question, doubt.line, identity.address, _union(existing_ids), _union(doubted_ids))
-        row = _joined(self._rows.get(key), row)
-        if not self.is_full:
-            self._rows[key] = row
-        if row.doubted_ids and len(self._doubting_rows) < MAX_HELD_ROWS:
-            self._doubting_rows[key] = row
+        if self._state.version >= gates.ADDRESS_PAUSED:
+            row = replace(row, is_partial=not self._options.sync)
+        return row
 
     def _addresses_in_doubt(self, identity: Identity, user_ids: set[str], *, is_matched: bool) -> set[str]:
         """Return the ids of the accounts whose mailbox may be somebody else's by now.
@@ -262,6 +297,7 @@ def _joined(earlier: HeldRow | None, row: HeldRow) -> HeldRow:
         earlier,
         user_ids=_union(earlier.user_ids, row.user_ids),
         doubted_ids=_union(earlier.doubted_ids, row.doubted_ids),
+        is_partial=earlier.is_partial and row.is_partial,
     )
 
 

@@ -16,7 +16,6 @@ from deskraft.statemachine.versions import SINCE
 # The warnings about a person, by code. The first placeholder is the login.
 WARNINGS = {
     "account-not-changed": "{} has an account already; not changed: {}",
-    "address-passed-on": "the address {1} passes from {0} to {2}: if the wrong person has joined as {0}, reset its password",
     "administrator-address": "{} is an administrator, so this token cannot give the account an address: import the list when logged in",
     "administrator-demoted": "{} is unblocked as a member: a list never gives back the administrator's role",
     "administrator-stays-blocked": "{} was an administrator, and stays blocked until you unblock the account",

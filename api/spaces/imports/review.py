@@ -25,6 +25,7 @@ from deskraft.api.spaces.imports.booking_warnings import NOT_CHANGED, has_other_
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.last_days import LastDays
+from deskraft.api.spaces.imports.paused_emails import PausedEmails
 from deskraft.api.spaces.imports.people import StaffList
 from deskraft.api.spaces.imports.person import StaffOptions
 from deskraft.api.spaces.imports.person_changes import Changes, people_command
@@ -138,6 +139,7 @@ class Review:
         self._skip_reasons: Counter[str] = Counter()
         self._last_days = LastDays(replica.state, replica.now_ms())
         self._staff = StaffList(replica.state, replica.now_ms(), staff_options, self._new_groups)
+        self._paused = PausedEmails(replica.state)
         self.held: HeldRows | None = None  # The rows of a staff list that wait, if they must be stored.
         self.held_despite_errors: HeldRows | None = None  # The rows to store although the list is refused.
         self._entries: list[Entry] = []  # Every item to store, except past bookings.
@@ -288,6 +290,7 @@ class Review:
             ending_fixed_desks=self._last_days.fixed_desks,
             skipped_by_reason=dict(self._skip_reasons),
             held=first_lines(_one_per_question(self._staff.holding.doubts)),
+            emails_paused=len(self._paused.user_ids),
         )
 
     def report(self, table: Table, reading: ReadingView, added: int, changed: int, left: int) -> ImportView:
@@ -346,17 +349,19 @@ class Review:
                 is_recorded = action == UNCHANGED and person.listing is not None
                 if is_recorded or action in (ADDED, CHANGED, LEFT):
                     self._entries.append(Entry(row.line or 1, person, action=action))
+            self._paused.add_people(plan.command.people)
             self._account(plan.ledger, actions)
             self._trim()
             await asyncio.sleep(0)
         for without_address in changes.without_address:
-            staff.holding.hold_address(without_address, staff.matcher.succeeded_ids)
+            staff.holding.hold_address(without_address, staff.matcher.succeeded_ids, staff.people)
         self.held = await staff.holding.to_store(table, staff.people, staff.matcher.answered_addresses)
         self._safeguard_against_many_held_rows()
         if not self.errors:
             self._safeguard_against_many_leavers(table, staff.index.imported + changes.adopted)
         if self.errors:
             self.held_despite_errors = staff.holding.to_store_if_refused()
+        self._paused.add_doubts(self.held_despite_errors if self.errors else self.held)
 
     def _safeguard_against_many_held_rows(self) -> None:
         """Refuse the file, with its questions, if more is in doubt than the state can record."""

@@ -28,6 +28,7 @@ class _Words(NamedTuple):
     not_me: tuple[str, str]  # The sentence that explains the "This was not me" link, and the link's label.
     reset: tuple[str, str]
     lapsing: tuple[str, str]
+    lapsing_unnamed: str
     applicants: tuple[str, str, str]  # The subject line, the opening sentence and the button's label.
     choose: str
     reset_once: str
@@ -52,6 +53,7 @@ _WORDS: dict[Language, _Words] = {
         not_me=("If you did not request this, let us know and we will stop emailing this address for six months.", "This was not me"),
         reset=("Choose a new password", "We received a request to reset the password for {login}."),
         lapsing=("Your account will be deleted", "The account {login} has not been used for a long time. To keep it, log in within {days} days."),
+        lapsing_unnamed="An account with this address has not been used for a long time. If it is yours, log in within {days} days to keep it.",
         applicants=(
             "Waiting for your approval to log in: {count}",
             "Somebody tried to log in through single sign-on, and cannot book until an administrator approves.",
@@ -91,6 +93,7 @@ _WORDS: dict[Language, _Words] = {
         not_me=("Если вы не регистрировались, сообщите нам, и мы на полгода прекратим отправку писем на этот адрес.", "Это не я"),
         reset=("Придумайте новый пароль", "Мы получили запрос на сброс пароля для аккаунта {login}."),
         lapsing=("Ваш аккаунт будет удалён", "Аккаунтом {login} давно не пользовались. Чтобы сохранить его, войдите в течение {days} дней."),
+        lapsing_unnamed="Аккаунтом с этим адресом давно не пользовались. Если он ваш, войдите в течение {days} дней, чтобы сохранить его.",
         applicants=(
             "Ждут разрешения на вход: {count}",
             "Кто-то попытался войти через единый вход и не сможет бронировать, пока администратор не подтвердит доступ.",
@@ -211,8 +214,10 @@ def applicants(language: Language, count: int) -> MailContent:
 
 
 def lapsing(language: Language, login: str) -> MailContent:
-    """Build the notice that an unused account will be erased. Like security warnings, it contains no link."""
+    """Build the notice that an unused account will be erased. It has no link, and an empty `login` names no account."""
     subject, opening = _WORDS[language].lapsing
+    if not login:
+        opening = _WORDS[language].lapsing_unnamed
     return MailContent(language, subject, opening.format(login=login, days=LAPSE_NOTICE_DAYS))
 
 

@@ -4,9 +4,9 @@ An address must be plain ASCII as in RFC 5321, without quotes or comments. Addre
 anything that would need escaping there is rejected. Non-ASCII addresses would need SMTPUTF8 (RFC 6531), which too few mail
 servers support.
 
-A code is derived from the cluster secret, the user and the address, so nothing is stored and every node can verify it. It is
-valid only for that user and address. It never expires: it proves that the user has read an email sent to the address, which
-remains true. A code has 50 bits, in ten characters of Crockford's Base32 (no I, L, O, U): at a thousand guesses a second,
+A code is derived from the cluster secret, the user, the address and the user's `code_epoch`, so every node can verify it.
+It is valid only for that user and address, until a sign or a doubt that the mailbox has changed hands raises the
+epoch. A code has 50 bits, in ten characters of Crockford's Base32 (no I, L, O, U): at a thousand guesses a second,
 trying half of all codes takes eighteen thousand years.
 
 A "This was not me" link contains the user id, the hash of the mailbox (`statemachine.delivery.address_consent.rules`) and a
@@ -49,18 +49,18 @@ class AddressCodes:
     def __init__(self, secret: Keyring) -> None:
         self._keys = secret.keys(_PURPOSE)
 
-    def code(self, user_id: str, address: str) -> str:
+    def code(self, user_id: str, address: str, epoch: int = 0) -> str:
         """Return the confirmation code for this user and address, such as `7K2M9-QX4TD`."""
-        return _code(self._keys.active, user_id, address)
+        return _code(self._keys.active, user_id, address, epoch)
 
-    def confirms(self, given: str, user_id: str, address: str) -> bool:
+    def confirms(self, given: str, user_id: str, address: str, epoch: int = 0) -> bool:
         """Return whether `given` is the confirmation code under any cluster secret. Case, dashes, spaces and look-alike letters
         are ignored.
         """
         normalized = given.upper().translate(_READ_AS).encode(errors="replace")
         # Compare against every key, so that the timing does not reveal which one matched.
         matches = [
-            hmac.compare_digest(normalized, _plain(_code(key, user_id, address)))
+            hmac.compare_digest(normalized, _plain(_code(key, user_id, address, epoch)))
             for key in self._keys.values()
         ]
         return any(matches)
@@ -96,8 +96,9 @@ def _plain(code: str) -> bytes:
     return code.replace("-", "").encode()
 
 
-def _code(key: bytes, user_id: str, address: str) -> str:
-    digest = hmac.digest(key, f"{user_id}\n{address}".encode(), "sha256")
+def _code(key: bytes, user_id: str, address: str, epoch: int) -> str:
+    text = f"{user_id}\n{address}\n{epoch}" if epoch else f"{user_id}\n{address}"
+    digest = hmac.digest(key, text.encode(), "sha256")
     number = int.from_bytes(digest[:8], "big")
     letters = [_ALPHABET[number >> 5 * position & 31] for position in range(CODE_CHARACTERS)]
     return "".join(letters[:5]) + "-" + "".join(letters[5:])

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from deskraft.node.delivery.visits import as_early_end, as_visit
+from deskraft.statemachine.accounts.addresses import withholds_emails
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingCancelled, SeatBooked
 from deskraft.statemachine.booking.checkin.model import BookingReleased
@@ -199,7 +200,10 @@ def attended_dates(state: State, due: InvitationDue, *, only_sent: bool = False)
     series = state.bookings.series.get(due.series_id)
     if due.series_id and series is None:
         return []
-    user_ids = {due.user_id, *state.notifications.by_address.get(address, ())} - {""}
+    holder_ids = state.notifications.by_address.get(address, ())
+    settings = state.notifications.settings
+    readers = (user_id for user_id in holder_ids if not withholds_emails(state, settings[user_id]))
+    user_ids = {due.user_id, *readers} - {""}
 
     def attends(date: Booking, attendee: Attendee) -> bool:
         # The rules clear `mailed` when they cancel a date, even if it was a visit.

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail.content import Fact, MailContent, plain
 from deskraft.statemachine.accounts import addresses
-from deskraft.statemachine.accounts.password_recovery.advice import listed_address
+from deskraft.statemachine.accounts.password_recovery.advice import recipient
 from deskraft.statemachine.accounts.password_recovery.model import Advice
 from deskraft.statemachine.spaces.imports.model import HeldRow
 from deskraft.statemachine.state import State
@@ -26,6 +26,7 @@ class _Words(NamedTuple):
     open_import: str
     advice_subject: str
     in_doubt: str
+    paused: str
     unconfirmed: str
     just_confirmed: str
     ask_administrator: str
@@ -45,6 +46,8 @@ _WORDS: dict[Language, _Words] = {
         advice_subject="How to get into your account",
         in_doubt="We cannot send a password reset link here until an administrator confirms whose address this is. "
         "If you have a password, it still works with your login.",
+        paused="We cannot send a password reset link here until this address is confirmed again. If the account is "
+        "yours and you remember your password, log in and ask for a code.",
         unconfirmed="This address comes from the staff list and you have not confirmed it, so we cannot send a password reset link here. "
         "If you remember your password, log in as {login} and confirm the address in your email settings.",
         just_confirmed="You confirmed this address less than a day ago. Ask for a password reset link again tomorrow.",
@@ -64,6 +67,8 @@ _WORDS: dict[Language, _Words] = {
         advice_subject="Как войти в аккаунт",
         in_doubt="Мы не можем отправить сюда ссылку для сброса пароля, пока администратор не подтвердит, чей это адрес. "
         "Если у вас есть пароль, с ним по-прежнему можно войти по логину.",
+        paused="Мы не можем отправить сюда ссылку для сброса пароля, пока этот адрес не подтверждён заново. Если аккаунт "
+        "ваш и вы помните пароль, войдите и запросите код.",
         unconfirmed="Этот адрес взят из списка сотрудников, и вы его не подтвердили, поэтому мы не можем отправить сюда ссылку для "
         "сброса пароля. Если вы помните пароль, войдите как {login} и подтвердите адрес в настройках писем.",
         just_confirmed="Вы подтвердили этот адрес меньше суток назад. Запросите ссылку для сброса пароля ещё раз завтра.",
@@ -103,7 +108,11 @@ def reset_advice(state: State, user_id: str, advice: Advice) -> MailContent:
     texts = _WORDS[language]
     opening = texts.in_doubt
     if not advice.held_row and not addresses.is_in_doubt(state, user_id):
-        if state.notifications.settings[user_id].unconfirmed == listed_address(state, user_id):
+        settings = state.notifications.settings[user_id]
+        address = recipient(state, user_id, advice)
+        if addresses.is_former(settings, address):
+            opening = texts.paused
+        elif settings.unconfirmed == address:
             opening = texts.unconfirmed.format(login=state.accounts.users[user_id].login)
         elif not addresses.is_released(state, user_id):
             opening = texts.just_confirmed

@@ -88,6 +88,10 @@ class AuditLog:
         """Return the record that was added last, if any."""
         return self._records.get(self.count)
 
+    def numbered(self, number: int) -> AuditRecord | None:
+        """Return the record with this number, or None if it was evicted."""
+        return self._records.get(number)
+
     def before(self, number: int, limit: int) -> list[AuditRecord]:
         """Return up to `limit` records with numbers below `number`, newest first."""
         numbers = list(self._records)

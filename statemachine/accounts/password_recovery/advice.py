@@ -1,4 +1,4 @@
-"""Where a staff list is the reason that "Forgot password" sends no link, it sends an email that says what to do.
+"""Where a pause or a staff list is the reason that "Forgot password" sends no link, it sends an email that says what to do.
 
 A link to an address that only the list vouches for would let the list's token take over an account.
 """
@@ -25,11 +25,25 @@ def listed_address(tables: Tables, user_id: str) -> str:
     return ""
 
 
+def paused_address(tables: Tables, user_id: str) -> str:
+    """Return the confirmed or imported address of an active account whose emails are withheld, or an empty string."""
+    settings = tables.notifications.settings.get(user_id)
+    if (
+        settings is None
+        or addresses.has_left(tables, user_id)
+        or not (settings.confirmed or settings.imported)
+    ):
+        return ""
+    return settings.address if addresses.withholds_emails(tables, settings) else ""
+
+
 def recipient(tables: Tables, user_id: str, advice: Advice) -> str:
     """Return the address that gets the email, or an empty string."""
     if advice.held_row:
         row = tables.held_rows.by_key.get(advice.held_row)
         address = row.address if row else ""
+    elif advice.is_for_paused:
+        address = paused_address(tables, user_id)
     else:
         address = listed_address(tables, user_id)
     if address and has_declined(tables, address):

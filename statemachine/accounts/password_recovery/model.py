@@ -20,6 +20,7 @@ class Advice(Record, frozen=True):
     """An email that says what to do, in place of a link. It goes to the address in the held row with this key, or else to the user."""
 
     held_row: str = ""
+    is_for_paused: bool = False  # The email goes to the account's paused address, and not to its next one.
 
 
 class AskReset(Record, frozen=True, tag=120):

@@ -18,6 +18,7 @@ class InvitePeople(Record, frozen=True, tag=104):
 
     The function `invitation_id` derives each invitation's id from `batch_id`. With `by_mail`, an invitation is emailed if the
     account has an address that may be mailed. With `members_only`, administrators are skipped, and the command needs no step-up.
+    `is_named` means that an administrator named these people. Otherwise those whose address is paused are skipped.
     """
 
     batch_id: str
@@ -26,6 +27,7 @@ class InvitePeople(Record, frozen=True, tag=104):
     by_mail: bool
     language: Language
     members_only: bool = False
+    is_named: bool = False
 
 
 class AcceptInvitation(Record, frozen=True, tag=105):

@@ -4,8 +4,8 @@ An account has at most one invitation, so inviting again invalidates the earlier
 a password reset link (`revocation/model.py`), and also together with the inviter's other invitations. It never opens an account
 whose owner can already log in, and it works under any registration rule.
 
-An emailed link proves access to the mailbox, so using it confirms the address and enables email notifications. A link that an
-administrator hands over directly does neither.
+An emailed link proves access to the mailbox, so using it confirms the address, even a paused one. A link that an
+administrator hands over directly does not.
 """
 
 from __future__ import annotations
@@ -97,6 +97,7 @@ def invite_people(
         link_id: link
         for link_id, link in links.items()
         if can_be_invited(tables, link.user_id, members_only=command.members_only)
+        and (command.is_named or not addresses.is_paused(tables, link.user_id))
     }
     added = sum(link.user_id not in store.by_account for link in links.values())
     if len(store.invitations) + added > MAX_INVITATIONS:

@@ -11,6 +11,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Declined
 from deskraft.statemachine.delivery.mail_texts.model import MailText, TextKey, TextKind
 from deskraft.statemachine.delivery.notifications.model import (
+    AddressReview,
     Burst,
     BurstKind,
     Language,
@@ -20,7 +21,7 @@ from deskraft.statemachine.delivery.notifications.model import (
 from deskraft.statemachine.limits import BURST_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.scan_meter import ScanMeter
-from deskraft.statemachine.store.timers import BURST_DUE, REMINDER_DUE, Timers
+from deskraft.statemachine.store.timers import ADDRESS_REVIEW_DUE, BURST_DUE, REMINDER_DUE, Timers
 
 
 def burst_name(kind: BurstKind, of_id: str) -> str:
@@ -46,6 +47,7 @@ class NotificationStore:
         # Opt-outs, keyed by mailbox hash, oldest first.
         self.declined: OrderedDict[str, Declined] = OrderedDict()
         self.bursts: dict[str, Burst] = {}  # Keyed by `burst_name`, in start order.
+        self.reviews: list[AddressReview] = []  # At most one item; empty once the upgrade step has finished.
         # Derived index: the users who subscribe to approval requests, in the order of `settings`.
         self.approvers: dict[str, None] = {}
         # Derived index: maps a lower-case confirmed or imported address to its users. Empty inner dicts are removed.
@@ -63,6 +65,15 @@ class NotificationStore:
             self.by_address.setdefault(settings.address.lower(), {})[settings.user_id] = None
         if settings.next_address:
             self.by_next_address.setdefault(settings.next_address.lower(), {})[settings.user_id] = None
+
+    def put_review(self, review: AddressReview | None) -> None:
+        """Store the progress of the upgrade step, whose next part is due at once. None ends the step."""
+        if review is None:
+            self.reviews = []
+            self._timers.cancel(ADDRESS_REVIEW_DUE)
+        else:
+            self.reviews = [review]
+            self._timers.set(ADDRESS_REVIEW_DUE, 0)
 
     def imported_address(self, user_id: str) -> str:
         """Return the address that an administrator entered for the user; "" if there is none or the user has changed it."""

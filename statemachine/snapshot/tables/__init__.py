@@ -34,6 +34,7 @@ _SNAPSHOT_ORDER = """
     used_flows resets pass_accounts pass_payments pass_ledger pass_ledger_count pass_ledger_swept
     undo_records undo_placements continuations
     held_rows departures
+    address_review
 """
 
 # A declared table that the order omits fails here, so that no snapshot can lack it.

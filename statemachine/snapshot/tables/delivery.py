@@ -5,7 +5,7 @@ from __future__ import annotations
 from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Declined
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.delivery.mail_texts.model import MailText
-from deskraft.statemachine.delivery.notifications.model import Burst, Notifications, Reminder
+from deskraft.statemachine.delivery.notifications.model import AddressReview, Burst, Notifications, Reminder
 from deskraft.statemachine.delivery.notifications.store import burst_name
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
@@ -79,6 +79,12 @@ def _load_notifications(tables: Tables, settings: Notifications) -> None:
     require(settings.user_id not in tables.notifications.settings, "duplicate notification settings")
     require(settings.user_id in tables.accounts.users, "notification settings for an unknown user")
     tables.notifications.put_settings(settings)
+
+
+@table("address_review", AddressReview, lambda tables, _: listed(tables.notifications.reviews), NOT_PERSONAL)
+def _load_address_review(tables: Tables, review: AddressReview) -> None:
+    require(not tables.notifications.reviews, "duplicate review of addresses")
+    tables.notifications.put_review(review)
 
 
 @table("reminders", Reminder, lambda tables, _: listed(tables.notifications.reminders.values()), NOT_PERSONAL)

@@ -5,6 +5,8 @@ While a row waits, an address in doubt opens no account (`accounts/addresses.py`
 
 from __future__ import annotations
 
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.departures.rules import follow_held_rows
 from deskraft.statemachine.delivery.address_consent.rules import is_address
 from deskraft.statemachine.delivery.notifications.bursts import administrators_to_notify
@@ -35,6 +37,8 @@ def are_valid(tables: Tables, context: ApplyContext, held: HeldRows) -> bool:
 def _is_valid(tables: Tables, row: HeldRow) -> bool:
     if row.address and not is_address(row.address):
         return False
+    if len(row.passed_on_ids) > len(row.doubted_ids) or not set(row.passed_on_ids) <= set(row.doubted_ids):
+        return False
     are_users = all(user_id in tables.accounts.users for user_id in (*row.user_ids, *row.doubted_ids))
     return are_users and is_id(row.key) and is_id(row.question)
 
@@ -43,11 +47,41 @@ def hold(tables: Tables, context: ApplyContext, held: HeldRows) -> None:
     """Store the rows, end the reset links of the addresses in doubt, and announce any new doubt."""
     announced = {(row.key, row.question) for row in tables.held_rows.by_key.values()}
     meant_before = tables.held_rows.meant_ids
+    earlier = tables.held_rows.by_key
+    doubted_before = {user_id for user_id in _doubted_ids(held) if addresses.is_in_doubt(tables, user_id)}
     tables.held_rows.replace_all(held.rows)
     follow_held_rows(tables, context, sorted(meant_before ^ tables.held_rows.meant_ids))
-    for row in held.rows:
-        for user_id in row.doubted_ids:
+    if tables.version >= gates.ADDRESS_PAUSED:
+        _stop_emails(tables, context, earlier, held, doubted_before)
+    for user_id in _doubted_ids(held):
+        if addresses.is_in_doubt(tables, user_id):
             tables.accounts.drop_reset(user_id)
     if any((row.key, row.question) not in announced for row in held.rows):
         for user_id in administrators_to_notify(tables, context):
             context.record(RowsHeld(user_id, len(held.rows), context.now_ms))
+
+
+def _doubted_ids(held: HeldRows) -> list[str]:
+    return [user_id for row in held.rows for user_id in row.doubted_ids]
+
+
+def _stop_emails(
+    tables: Tables,
+    context: ApplyContext,
+    earlier: dict[str, HeldRow],
+    held: HeldRows,
+    doubted_before: set[str],
+) -> None:
+    """Act on what each row says for the first time. A row that the list repeats does not undo a user's proof."""
+    doubted: dict[str, None] = {}
+    for row in held.rows:
+        before = earlier.get(row.key)
+        for user_id in sorted(set(row.passed_on_ids).difference(before.passed_on_ids if before else ())):
+            addresses.pause(tables, context, user_id, "list")
+        doubted |= dict.fromkeys(
+            sorted(set(row.doubted_ids).difference(before.doubted_ids if before else ()))
+        )
+    for user_id in doubted:
+        addresses.raise_doubt(tables, context, user_id)
+        if user_id not in doubted_before and not addresses.is_paused(tables, user_id):
+            addresses.announce_pause(tables, context, user_id)

@@ -61,6 +61,8 @@ class HeldRow(Record, frozen=True):
     - `address`: the address in the row, which may belong to no account yet.
     - `user_ids`: the accounts that the row may mean.
     - `doubted_ids`: the accounts whose mailbox may be somebody else's by now.
+    - `passed_on_ids`: those of `doubted_ids` whose address an applied row gives to somebody else. That pauses it.
+    - `is_partial`: the row comes from a list without `sync`, so any list that corrects it ends its doubt.
     """
 
     key: str
@@ -69,6 +71,8 @@ class HeldRow(Record, frozen=True):
     address: str
     user_ids: tuple[str, ...] = ()
     doubted_ids: tuple[str, ...] = ()
+    passed_on_ids: tuple[str, ...] = ()
+    is_partial: bool = False
 
 
 class HeldRows(Record, frozen=True):

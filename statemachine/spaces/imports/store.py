@@ -56,4 +56,5 @@ def _without(row: HeldRow, user_id: str) -> HeldRow:
         address="",
         user_ids=tuple(other_id for other_id in row.user_ids if other_id != user_id),
         doubted_ids=tuple(other_id for other_id in row.doubted_ids if other_id != user_id),
+        passed_on_ids=tuple(other_id for other_id in row.passed_on_ids if other_id != user_id),
     )

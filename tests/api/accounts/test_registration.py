@@ -88,7 +88,8 @@ async def test_address_in_allowed_domain_can_request_invitation(node: Node) -> N
     assert (await node.post(REGISTER, body)).status == 201
     token = (await node.tokens("ada"))["access_token"]
     payload = await (await node.get("/api/v1/me/notifications", token)).json()
-    assert (payload["address"], payload["confirmed"], payload["kinds"]) == ("ada@example.org", True, [])
+    assert (payload["address"], payload["confirmed"]) == ("ada@example.org", True)
+    assert "cancelled" in payload["kinds"]
 
 
 async def test_invalid_registration_settings_are_rejected(node: Node) -> None:

@@ -43,6 +43,7 @@ async def test_new_user_has_default_settings_and_no_address(node: Node) -> None:
         "available": False,
         "monthly_report": False,
         "kept_address": None,
+        "paused": None,
     }
     await expect_problem(await node.get(ME), 401, "unauthenticated")
     await expect_problem(await node.put(ME, body()), 401, "unauthenticated")
@@ -61,6 +62,7 @@ async def test_email_address_confirmed_by_code_stays_confirmed_until_it_changes(
         "available": False,
         "monthly_report": False,
         "kept_address": None,
+        "paused": None,
     }
     assert await answer.json() == expected == await read_settings(node, token)
     await expect_problem(await node.post(f"{ME}/confirm", {"code": "00000-00000"}, token), 422, "wrong-code")

@@ -16,6 +16,7 @@ from unittest.mock import patch
 
 from deskraft.api.app import SERVICES
 from deskraft.api.spaces.imports import plans
+from deskraft.statemachine.accounts.addresses import pause_cause
 from deskraft.statemachine.accounts.password_recovery.model import ResetAsked
 from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.users.rules import is_blocked
@@ -336,7 +337,15 @@ class SyncedOffice:
             changed = [other for other in self.waiting if self.has_changed(other)]
             assert any(person.traits & other.traits for other in changed), f"{person} waits needlessly"
         self.may_ask = bool(self.waiting)
-        assert (await self.node.post(f"{API}/admin/invitations/people", {}, self.admin)).ok
+        await self.invite_newcomers()
+
+    async def invite_newcomers(self):
+        """Invite everybody, and then name those of the skipped people who do work here at that address."""
+        path = f"{API}/admin/invitations/people"
+        skipped = (await (await self.node.post(path, {}, self.admin)).json())["skipped"]
+        owners = {person.address: person.user_id for person in self.staff()}
+        if user_ids := [line["user_id"] for line in skipped if owners.get(line["email"]) == line["user_id"]]:
+            assert (await self.node.post(path, {"user_ids": user_ids}, self.admin)).ok
 
     def has_changed(self, person):
         """Return whether the row is new, or is a returner's whose unblocked account had to give up its address."""
@@ -467,7 +476,7 @@ class SyncedOffice:
             elif isinstance(event, ResetAsked):
                 mail = "reset", services.reset_secrets.new(state.accounts.resets[event.user_id].id)
             else:
-                mail = "code", services.address_codes.code(event.user_id, to.address)
+                mail = "code", services.address_codes.code(event.user_id, to.address, to.code_epoch)
             self.mailboxes[to.address].append(mail)
 
     async def use_mailboxes(self):
@@ -478,10 +487,21 @@ class SyncedOffice:
             owner = self.owner_of(address) or self.possible_owner_of(address)
             if owner is None or self.rng.random() < 0.7:
                 await self.node.post(f"{API}/auth/reset", {"login": address})
+            if owner is not None:
+                await self.ask_for_code(owner)
             self.deliver_mail()
             # Some people leave their mail unread, so that it is still there for the mailbox's next owner.
             while self.mailboxes[address] and (owner is None or self.rng.random() < 0.6):
                 await self.use_mail(owner, *self.mailboxes[address].pop(0))
+
+    async def ask_for_code(self, person):
+        """Log in and request a code, as the page asks a person to do whose emails are paused."""
+        if (
+            person.password
+            and pause_cause(self.state, person.user_id)
+            and (token := await self.log_in(person))
+        ):
+            await self.node.post(f"{API}/me/notifications/code", {}, token)
 
     async def use_mail(self, owner, kind, code):
         if kind == "advice":

@@ -4,7 +4,9 @@ The imports use the token in `node.importer`, which the first call of `import_ta
 """
 
 from deskraft.api.app import SERVICES
+from deskraft.node.delivery.mail.staff_lists import reset_advice
 from deskraft.statemachine.accounts.personal_invitations.rules import open_invitation
+from deskraft.statemachine.delivery.notifications.rules import addressee
 from tests.api.conftest import PASSWORD
 from tests.api.support.delivery import open_mail_sink
 from tests.api.support.imports import import_table, questions
@@ -106,8 +108,15 @@ async def accept_invitation(node, login):
     return (await node.tokens(login))["access_token"]
 
 
+def present_code(node, login, address):
+    """Return the code that an email to the address would have now."""
+    user_id = id_by_login(node, login)
+    epoch = node.replica.state.notifications.settings[user_id].code_epoch
+    return node.client.app[SERVICES].address_codes.code(user_id, address, epoch)
+
+
 async def confirm_idas_address(node, token, address):
-    code = node.client.app[SERVICES].address_codes.code(id_by_login(node, "ida"), address)
+    code = present_code(node, "ida", address)
     assert (await node.post(f"{NOTIFICATIONS}/confirm", {"code": code}, token)).ok
 
 
@@ -136,3 +145,16 @@ async def register_outside_the_list(node):
     node.importer = await node.admin()
     await administer(node, "ida", "promote")
     assert await reset_goes_to(node, IDA) == "ida"
+
+
+async def advice_for(node, name):
+    """Use "Forgot password", which must make no link. Return the address and the opening of the email, or None."""
+    assert await reset_goes_to(node, name) is None
+    state = node.replica.state
+    index, position, event = state.feed.after((state.index, -1), 10)[0]
+    to = addressee(state, (index, position), event)
+    if to is None:
+        return None
+    mail = reset_advice(state, event.user_id, event.advice)
+    assert (mail.page, mail.code) == (None, "")
+    return to.address, mail.opening

@@ -48,7 +48,6 @@ EXEMPT = {
     "admin/picture.js": (2, "A picture is sent only if the user has chosen one."),
     "admin/setup/steps.js": (1, "The name is sent only if it was edited."),
     "desk/assignments.js": (1, "The last day is one value, which the user has just chosen."),
-    "join/finish.js": (1, "It has no form, and writes what it has just read."),
     "rooms/attendees.js": (3, "The dialog reads the meeting as it opens."),
     "week/question.js": (1, "Each button sends its own value."),
 }

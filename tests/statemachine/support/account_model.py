@@ -44,6 +44,7 @@ class Account:
     blocked: bool = False
     muted: bool = False
     is_invited: bool = False
+    paused: bool = False
 
 
 class Life:
@@ -52,6 +53,7 @@ class Life:
     def __init__(self, version: int = VERSION) -> None:
         self.world, self.number, self.has_provider = World(version=version), 0, False
         self.accounts: dict[str, Account] = {}
+        self.lost: set[tuple[str, str]] = set()  # Each account with an address that it has lost.
         self.links: dict[str, bytes] = {}  # The newest mailed link of each account, in the order of mailing.
 
     def new_id(self) -> str:
@@ -81,8 +83,10 @@ class Life:
         return owner if owner and not self.accounts[owner].joined else None
 
     def prove(self, user_id: str, address: str, *, with_password: bool = True) -> None:
-        for other in self.accounts.values():
+        for other_id, other in self.accounts.items():
             if other.address == address:
+                self.lost.add((other_id, address))
+                other.is_invited = False
                 other.address, other.confirmed, other.muted = "", False, False
         self.accounts[user_id] = Account(address, True, True, with_password)
 
@@ -108,18 +112,23 @@ class Life:
         other = ADDRESSES[1 - ADDRESSES.index(address)]
         if (user_id := self.owner(address)) and not self.owner(other):
             account, is_unused = self.accounts[user_id], self.unused(address)
-            if is_unused or listing_of(self.world.state, user_id).address != other:
+            listed = listing_of(self.world.state, user_id).address
+            if is_unused or listed != other:
                 assert self.lists(user_id, other).ok
                 self.prove(user_id, other)
-                self.accounts[user_id] = Account(other, False, False) if is_unused else account
+                self.lost.add((user_id, address))
+                if is_unused:
+                    account = Account(other, False, False, paused=(user_id, other) in self.lost)
+                elif listed == address:
+                    account.paused = True
+                self.accounts[user_id] = account
             assert is_unused or self.lists(user_id, address).ok
 
     def is_invited(self, address: str) -> None:
         if user_id := self.unused(address):
             secret = self.secret()
-            assert self.do(
-                InvitePeople(self.new_id(), (PersonalLink(user_id, secret),), 30 * DAY_MS, True, "en")
-            ).ok
+            links, is_named = (PersonalLink(user_id, secret),), self.accounts[user_id].paused
+            assert self.do(InvitePeople(self.new_id(), links, 30 * DAY_MS, True, "en", is_named=is_named)).ok
             self.links.pop(user_id, None)
             self.links[user_id] = secret
             self.accounts[user_id].is_invited = True
@@ -145,9 +154,11 @@ class Life:
         return self.world.do(RegisterUser(user_id, user_id, user_id, "hash", invitation=secret))
 
     def registers(self, address: str) -> None:
-        user_id, is_in_use = self.new_id(), self.owner(address) != self.unused(address)
-        assert self.register(address, user_id).code == ("email-taken" if is_in_use else "ok")
-        if not is_in_use:
+        user_id, owner = self.new_id(), self.accounts.get(self.owner(address) or "")
+        # An unused account opens unless it is paused. An account in use gives way only if it is paused.
+        is_taken = owner is not None and owner.joined != owner.paused
+        assert self.register(address, user_id).code == ("email-taken" if is_taken else "ok")
+        if not is_taken:
             self.prove(self.unused(address) or user_id, address)
 
     def reset(self, user_id: str) -> Outcome:
@@ -158,8 +169,9 @@ class Life:
     def resets(self, address: str) -> None:
         if user_id := self.owner(address):
             account = self.accounts[user_id]
-            assert self.reset(user_id).ok == (account.has_password or not self.has_provider)
-            if not account.joined and not self.has_provider:
+            gets_link = not account.paused and (account.has_password or not self.has_provider)
+            assert self.reset(user_id).ok == gets_link
+            if gets_link and not account.joined:
                 self.prove(user_id, address)
 
     def sign_on(self, address: str, user_id: str, *, marked: bool) -> Outcome:
@@ -173,12 +185,15 @@ class Life:
     def signs_on(self, address: str, *, marked: bool = True) -> None:
         user_id, owner = self.new_id(), self.owner(address)
         is_free = all(account.address != address for account in self.accounts.values())
-        is_let_in = is_free or (marked and owner is not None and owner == self.unused(address))
+        account = self.accounts.get(owner or "")
+        is_let_in = is_free or (marked and account is not None and not (account.joined or account.paused))
         assert self.sign_on(address, user_id, marked=marked).code == (
             "ok" if is_let_in else "sso-approval-needed"
         )
         if is_let_in:
             self.prove(owner or user_id, address, with_password=False)
+        elif account is not None and account.joined and not account.has_password:
+            account.paused = True  # The provider knows the owner as another subject.
 
     def signs_on_unverified(self, address: str) -> None:
         self.signs_on(address, marked=False)
@@ -200,16 +215,19 @@ class Life:
     def changes_address(self, address: str) -> None:
         other = ADDRESSES[1 - ADDRESSES.index(address)]
         if user_id := self.enters(address, other):
-            assert self.do(ConfirmAddress(other), user_id).code == (
-                "email-taken" if self.owner(other) else "ok"
-            )
-            if not self.owner(other):
-                self.prove(user_id, other)
+            assert self.do(ConfirmAddress(other), user_id).ok
+            self.prove(user_id, other)
+
+    def enters_new_code(self, address: str) -> None:
+        if user_id := self.enters(address, address):
+            assert self.do(ConfirmAddress(address), user_id).ok
+            self.accounts[user_id].paused = False
 
     def is_blocked(self, address: str) -> None:
         if user_id := self.owner(address):
             self.accounts[user_id].blocked = self.do(SetBlocked(user_id, True)).ok
             self.accounts[user_id].is_invited = False
+            self.accounts[user_id].paused = True
 
     def is_unblocked(self, _address: str) -> None:
         for user_id, account in self.accounts.items():
@@ -230,9 +248,9 @@ class Life:
         for user_id, account in self.accounts.items():
             notice = addressee(state, (state.index + 1, 0), PasswordChanged(user_id, 0))
             assert (notice and notice.address) == (
-                account.address if account.confirmed and not account.blocked else None
+                account.address if account.confirmed and not account.paused else None
             )
-            if account.blocked or account.muted or not account.address:
+            if account.paused or account.muted or not account.address:
                 assert meeting_settings(state, user_id, "confirmed") is None
             elif not account.joined:
                 assert meeting_settings(state, user_id, "confirmed") is not None

@@ -23,19 +23,20 @@ export const isAwaited = (person) => person.joined === false && !person.blocked_
 
 /**
  * Invite the given users, or by default all who have not joined and have no valid invitation. Shows the links that were
- * not emailed.
+ * not emailed, and then the people who were skipped.
  * @param {string[] | null} userIds
  */
 export async function invitePeople(userIds = null, byMail = true) {
   const invitations = [];
+  let skipped = [];
   try {
     for (let remaining = 1; remaining; ) {
       const body = { user_ids: userIds, by_mail: byMail, language: apiLanguage() };
       const response = await api.post("/api/v1/admin/invitations/people", body);
       invitations.push(...response.items);
-      ({ remaining } = response);
+      ({ remaining, skipped = [] } = response);
     }
-    if (!invitations.length) toast(t("newcomers.noneInvited"));
+    if (!invitations.length && !skipped.length) toast(t("newcomers.noneInvited"));
   } finally {
     // Links cannot be retrieved later, so show those already created even if a later request failed.
     const links = invitations.filter((invitation) => !invitation.mailed);
@@ -43,6 +44,25 @@ export async function invitePeople(userIds = null, byMail = true) {
     if (mailed) toast(t("newcomers.mailed", { count: mailed }));
     if (links.length) await showLinks(links);
   }
+  const inDoubt = skipped.filter(({ reason }) => reason !== "paused");
+  if (inDoubt.length)
+    toast(t("newcomers.inDoubt", { names: inDoubt.map(nameOf).join(", ") }), {
+      kind: "bad",
+      isLasting: true,
+    });
+  const paused = skipped.filter(({ reason }) => reason === "paused");
+  if (paused.length) await invitePaused(paused.map((person) => ({ ...person, id: person.user_id })));
+}
+
+/** List people whose mailbox may have changed hands, and invite them if the administrator vouches for them all. */
+async function invitePaused(people) {
+  const line = (person) => el("li", { text: [nameOf(person), person.email].filter(Boolean).join(", ") });
+  const isVouched = await confirmDialog(t("newcomers.pausedHint"), {
+    title: t("newcomers.paused", { count: people.length }),
+    confirm: t("newcomers.invitePaused"),
+    content: el("ul", {}, people.map(line)),
+  });
+  if (isVouched) await invitePeople(people.map((person) => person.id));
 }
 
 function showLinks(links) {
@@ -76,14 +96,15 @@ function showLinks(links) {
  */
 export function newcomersCard(onInvited = () => {}) {
   const node = el("section", { class: "card stack", hidden: true, data: { newcomers: "" } });
-  const action = (name, userIds, kind) => {
+  const action = (name, userIds, kind, paused) => {
     const invite = async () => {
       if (
         name === "again" &&
         !(await confirmDialog(t("newcomers.againHint"), { confirm: t("newcomers.again") }))
       )
         return;
-      await invitePeople(userIds);
+      if (userIds?.length !== 0) await invitePeople(userIds);
+      if (userIds && paused.length) await invitePaused(paused);
       await Promise.all([redraw(), onInvited()]);
     };
     return button(t(`newcomers.${name}`), invite, kind, { data: { act: name } });
@@ -94,13 +115,14 @@ export function newcomersCard(onInvited = () => {}) {
       const { items, cut } = await allPages("/api/v1/admin/users", query, MAX_COUNTED / MAX_PAGE);
       const people = items.filter(isAwaited);
       const isComplete = !cut;
-      const invited = people.filter((person) => person.invitation).map((person) => person.id);
-      const uninvited = people.length - invited.length;
+      const invited = people.filter((person) => person.invitation);
+      const others = people.filter((person) => !person.invitation);
+      const uninvited = others.length;
+      // Naming a person vouches for the mailbox, so those with a paused address are asked about separately.
+      const pausedOf = (some) => some.filter((person) => person.address_paused);
+      const idsOf = (some) => some.filter((person) => !person.address_paused).map((person) => person.id);
       // Without a list, the server would invite the sample people too.
-      const toInvite =
-        isComplete && items.some(isSample)
-          ? people.filter((person) => !person.invitation).map((person) => person.id)
-          : null;
+      const toInvite = isComplete && items.some(isSample) ? idsOf(others) : null;
       const failed = people.filter((person) => person.invitation?.mail_error).length;
       const summary = [
         t(isComplete ? "newcomers.count" : "newcomers.many", { count: people.length }),
@@ -115,8 +137,8 @@ export function newcomersCard(onInvited = () => {}) {
         el(
           "div",
           { class: "row" },
-          (uninvited > 0 || !isComplete) && action("invite", toInvite, "main"),
-          invited.length > 0 && action("again", invited, ""),
+          (uninvited > 0 || !isComplete) && action("invite", toInvite, "main", pausedOf(others)),
+          invited.length > 0 && action("again", idsOf(invited), "", pausedOf(invited)),
         ),
       );
     });
@@ -180,6 +202,7 @@ export function invitationCard(person, redraw) {
           text: t("person.mailFailed", { email: person.email, why: invitation.mail_error }),
         })
       : el("p", { text: status }),
+    person.address_paused && !invitation && el("p", { class: "warn", text: t("person.addressPaused") }),
     el(
       "div",
       { class: "row" },

@@ -19,6 +19,7 @@ const COUNTS = [
   "system",
   "leaver",
   "held",
+  "emails_paused",
 ];
 const CHARGED = ["no-pass", "passes-charged"];
 const FLAGS = ["blocked", "retired"];
@@ -142,6 +143,7 @@ export class TableFile {
     const isOpen = (question) => question in answers || lines.some((line) => line.question === question);
     const choiceText = (question, name) => {
       if (name.startsWith("#")) return t("file.unnamed", { number: name.slice(1) });
+      if (question.startsWith("returners-")) return t(`choice.returners.${name}`);
       return /^(column|address)-/.test(question) ? name : t(`choice.${name}`);
     };
     const fields = [...this.questions.values()]

@@ -27,6 +27,7 @@ const TYPES = [
   "deskraft.user.applicants-waiting",
   "deskraft.user.rows-held",
   "deskraft.user.leavers-blocked",
+  "deskraft.user.emails-paused",
   "deskraft.user.choices-changed", // Sent when the inbox is marked as read in another browser.
 ];
 const BY_ONESELF = ["waitlist.joined", "waitlist.left"];
@@ -93,6 +94,7 @@ function linkOf({ type, data }) {
   if (type === "user.applicants-waiting") return hash("admin/sso");
   if (type === "user.calendar-closed") return hash("history", { show: "calendar" });
   if (type === "user.maker-left") return hash("admin/programs");
+  if (type === "user.emails-paused") return hash("account", { part: "notifications" });
   if (type === "user.rows-held") return hash("admin/import");
   if (type === "user.leavers-blocked") return hash("admin/people");
   return data.booking_id && type !== "user.colleague-booked"
@@ -112,6 +114,7 @@ function textOf({ type, data, title, name, others }) {
     who: name,
     time: timeName(data.booked_time ?? ""),
   });
+  if (type === "user.emails-paused") return `${translate(`messages.pausedBy.${data.cause}`)} ${what}`;
   if ("waiting" in data || !data.space_id) return what;
   const hasReason = ["booking.cancelled", "booking.declined"].includes(type) && data.reason;
   return [

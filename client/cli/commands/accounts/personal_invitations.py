@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import re
+import shlex
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -17,7 +18,7 @@ from deskraft.client.private_files import write_private
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
-    from deskraft.client.accounts import PersonalInvitation
+    from deskraft.client.accounts import PersonalInvitation, SkippedPerson
     from deskraft.client.models import User
 
 AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
@@ -62,7 +63,7 @@ def send(
     """Invite imported people who have not joined yet.
 
     Each person gets a personal link for choosing a password. The link is mailed if possible; otherwise you pass it on. Without
-    a LOGIN, everyone who has no valid invitation is invited.
+    a LOGIN, everyone who has no valid invitation is invited, except those whose mailbox may have changed hands.
 
     \b
     Examples:
@@ -71,20 +72,41 @@ def send(
       deskraft invitation send ada.lovelace
     """
 
+    skipped: list[SkippedPerson] = []
+
     async def work(client: Client) -> list[PersonalInvitation]:
         user_ids = [await find_user_id(client, who) for who in people] or None
         return await client.people.invite_people(
-            user_ids, again=again, by_mail=not no_mail, language=language, expires_in_days=days
+            user_ids,
+            again=again,
+            by_mail=not no_mail,
+            language=language,
+            expires_in_days=days,
+            on_skipped=skipped.extend,
         )
 
     invitations = context.run(work, explain=hints.advise)
-    context.show({"items": invitations}, *report(invitations, links_file))
+    context.show({"items": invitations, "skipped": skipped}, *report(invitations, skipped, links_file))
 
 
-def report(invitations: list[PersonalInvitation], links_file: Path | None) -> list[str]:
-    """Return the output lines that describe new invitations. Write the unmailed links to `links_file`, if given."""
-    if not invitations:
-        return ["No one was invited: they have joined, are blocked, or have a valid invitation."]
+def report(
+    invitations: list[PersonalInvitation], skipped: list[SkippedPerson], links_file: Path | None
+) -> list[str]:
+    """Return the output lines about new invitations and skipped people. Write the unmailed links to `links_file`, if given."""
+    lines = _invited(invitations, links_file) if invitations else []
+    if paused := [person for person in skipped if person.reason == "paused"]:
+        lines += [
+            f"{len(paused)} skipped, because their mailbox may have changed hands:",
+            *(f"  {person.login}  {person.email or ''}" for person in paused),
+            "If these addresses are still theirs, run: deskraft invitation send -- "
+            + shlex.join(person.login for person in paused),
+        ]
+    if doubted := [person.login for person in skipped if person.reason != "paused"]:
+        lines.append(f"Skipped until you settle the staff list's rows that wait: {', '.join(doubted)}.")
+    return lines or ["No one was invited: they have joined, are blocked, or have a valid invitation."]
+
+
+def _invited(invitations: list[PersonalInvitation], links_file: Path | None) -> list[str]:
     unmailed = [invitation for invitation in invitations if not invitation.mailed]
     lines = [f"{len(invitations) - len(unmailed)} invited by mail."] if unmailed != invitations else []
     if unmailed and links_file is not None:

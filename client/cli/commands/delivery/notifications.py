@@ -75,7 +75,20 @@ def set_notifications(
             monthly_report=current.monthly_report if report is None else report,
         )
 
-    _show(invocation.run(work))
+    settings = invocation.run(work)
+    _show(settings, is_code_sent=settings.address is not None)
+
+
+@notifications.command("code")
+@invocation.writing
+def request_code() -> None:
+    """Get a new code for an address that is unconfirmed or paused.
+
+    \b
+    Example:
+      deskraft notifications code
+    """
+    _show(invocation.run(lambda client: client.people.request_code()), is_code_sent=True)
 
 
 @notifications.command()
@@ -111,6 +124,15 @@ def off(delete_address: bool) -> None:
     _show(invocation.run(work))
 
 
+_PAUSE_CAUSES = {
+    "block": "your account was blocked for a time",
+    "list": "the staff list has changed your address or given it to somebody else",
+    "provider": "your sign-on provider has changed your address or given it to somebody else",
+    "other-account": "another account has your address now",
+    "doubt": "the staff list leaves open whose address this is",
+}
+
+
 def _kinds(text: str) -> list[str]:
     if text in ("all", "none"):
         return list(MAIL_KINDS) if text == "all" else []
@@ -122,7 +144,7 @@ def _kinds(text: str) -> list[str]:
     return kinds
 
 
-def _show(settings: Notifications) -> None:
+def _show(settings: Notifications, *, is_code_sent: bool = False) -> None:
     messages = ["Email notifications are off. Turn them on with: deskraft notifications set --address …"]
     hints = []
     if settings.address is not None:
@@ -136,9 +158,17 @@ def _show(settings: Notifications) -> None:
         ]
         if settings.monthly_report:
             messages.append("Monthly report: yes")
-        if not settings.confirmed:
-            hints.append("A code was sent there. Run: deskraft notifications confirm CODE")
-    if settings.kept_address:
+    if settings.paused:
+        messages.append(f"Your emails are paused: {_PAUSE_CAUSES.get(settings.paused, settings.paused)}.")
+    if settings.paused and not (settings.address or settings.kept_address):
+        hints.append("Enter your address: deskraft notifications set --address …")
+    elif settings.paused and not is_code_sent:
+        hints.append("To get a code, run: deskraft notifications code")
+    elif settings.paused or (settings.address and not settings.confirmed):
+        hints.append("A code was sent there. Run: deskraft notifications confirm CODE")
+    if settings.kept_address and settings.paused:
+        messages.append(f"You still log in with {settings.kept_address}.")
+    elif settings.kept_address:
         messages.append(f"You still log in and reset your password with {settings.kept_address}.")
     if not settings.available:
         hints.append("This cluster cannot send emails: no mail server is configured.")

@@ -24,7 +24,7 @@ from deskraft.client.private_files import write_private
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
-    from deskraft.client.accounts import PersonalInvitation
+    from deskraft.client.accounts import PersonalInvitation, SkippedPerson
     from deskraft.client.models import Imported
     from deskraft.wire.problems import LineView
 
@@ -170,9 +170,11 @@ def import_(
     while what == "people" and table_reading.is_interactive():
         preview = context.run(partial(work, dry_run=True), explain)
         questions = [line for line in preview.held if line.question and line.question not in asked]
+        if not hold:
+            questions = [line for line in questions if line.code == "ambiguous-returner"]
         if table_reading.can_prompt(preview.lines):
             options = table_reading.prompt_for_answers(preview.lines, options)
-        elif hold and questions:
+        elif questions:
             options = table_reading.prompt_for_answers(questions, options, may_postpone=True)
             asked.update(line.question for line in questions)
         elif assumptions := table_reading.assumed_newcomers(preview, options):
@@ -194,9 +196,12 @@ def import_(
     if what == "passes" and (unit := options.answers.get("plain-unit")):
         summary.append(f"Your answer for amounts of an unclear unit: {unit}.")
     if invite and not dry_run:
-        invitations = _invite(language, summary)
-        summary += personal_invitations.report(invitations, links_file)
-        context.show(msgspec.structs.asdict(result) | {"invitations": invitations}, *summary)
+        skipped: list[SkippedPerson] = []
+        invitations = _invite(language, summary, skipped)
+        summary += personal_invitations.report(invitations, skipped, links_file)
+        context.show(
+            msgspec.structs.asdict(result) | {"invitations": invitations, "not_invited": skipped}, *summary
+        )
         return
     hint = (
         "To invite them: deskraft invitation send"
@@ -208,13 +213,13 @@ def import_(
         sys.exit(context.EXIT_REFUSED)
 
 
-def _invite(language: str, summary: list[str]) -> list[PersonalInvitation]:
-    """Invite the people after an import. A refusal says that the import itself is done."""
+def _invite(language: str, summary: list[str], skipped: list[SkippedPerson]) -> list[PersonalInvitation]:
+    """Invite the people after an import, and fill `skipped`. A refusal says that the import itself is done."""
 
     async def work(client: Client) -> list[PersonalInvitation]:
         client.make_key()  # The import has used the first key of `--key`.
         try:
-            return await client.people.invite_people(language=language)
+            return await client.people.invite_people(language=language, on_skipped=skipped.extend)
         except Refused as refused:
             advice = refused.problem.title + "."
             if refused.code == "step-up-needed":

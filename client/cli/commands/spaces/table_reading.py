@@ -99,9 +99,11 @@ def with_saved_answers(options: ReadOptions, file: Path | None) -> ReadOptions:
     try:
         data = file.read_bytes() if file.exists() else b"{}"
         saved = msgspec.json.decode(data.removeprefix(BOM_UTF8), type=dict[str, str])
-        # The confirmations to block many people, and to keep second desks, hold for one import only.
+        # An answer that blocks or unblocks many people, or keeps second desks, holds for one import only.
         lasting = saved | {
-            key: choice for key, choice in options.answers.items() if choice not in ("block", KEEP_BOTH)
+            question: choice
+            for question, choice in options.answers.items()
+            if choice not in ("block", KEEP_BOTH) and not question.startswith("returners-")
         }
         if lasting != saved:
             write_private(file, msgspec.json.format(msgspec.json.encode(lasting), indent=2) + b"\n")
@@ -227,6 +229,10 @@ def summary(found: ImportView, *, of_people: bool = False) -> list[str]:
         messages.append(
             f"Seven days after the block, leavers lose their later desk bookings ({found.ending_bookings}) "
             f"and their fixed desks ({found.ending_fixed_desks}). Unblocking before then keeps both."
+        )
+    if found.emails_paused:
+        messages.append(
+            f"People whose emails {would or 'are '}paused until they prove an address: {found.emails_paused}."
         )
     if found.new_groups:
         messages.append(f"New groups: {', '.join(found.new_groups)}.")

@@ -18,6 +18,7 @@ from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailTex
 from deskraft.statemachine.delivery.notifications.model import (
     AnnounceReports,
     ConfirmAddress,
+    RequestCode,
     SetNotifications,
 )
 from deskraft.statemachine.delivery.sinks.model import (
@@ -101,6 +102,12 @@ def _bury(office: Office) -> Command:
 def _confirm_address(office: Office) -> Command:
     office.prepare(NEW_ADDRESS, MEMBER)
     return ConfirmAddress(NEW_ADDRESS.address)
+
+
+@command(RequestCode, by=MEMBER)
+def _request_code(office: Office) -> Command:
+    office.prepare(NEW_ADDRESS, MEMBER)
+    return RequestCode("network")
 
 
 @command(key_ring.RenewSigningKey)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits
+from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.accounts.deletion.model import UnusedAccount
 from deskraft.statemachine.accounts.departures.model import Departure
@@ -15,7 +16,7 @@ from deskraft.statemachine.booking.bookings.model import BookingDetails
 from deskraft.statemachine.booking.checkin.model import PendingCheckIn, SetCheckIn
 from deskraft.statemachine.booking.waitlist.model import Postponed, Recheck
 from deskraft.statemachine.booking.waitlist.rechecks import BACK, FRONT
-from deskraft.statemachine.delivery.notifications.model import Burst, Reminder
+from deskraft.statemachine.delivery.notifications.model import AddressReview, Burst, Reminder, unsubscribed
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import PendingChange
 from deskraft.statemachine.store import timers as kinds
@@ -135,6 +136,16 @@ def _memberships_end(office: Office) -> None:
 def _desks_freed(office: Office) -> None:
     for user_id in (MEMBER, REGULAR):
         office.state.departures.put(Departure(user_id, _LONG_AGO, False, "desks-held", office.now_ms))
+
+
+@timer(kinds.ADDRESS_REVIEW_DUE, "returners' addresses are paused")
+def _address_review(office: Office) -> None:
+    state = office.state
+    for user_id in office.people[: _count(office)]:
+        settings = unsubscribed(user_id, f"{user_id}@example.com", "en")
+        state.notifications.put_settings(replace(settings, confirmed=True, revision="1.1"))
+        audit.record(state, state.index, 0, ADMIN, "user-unblocked", user_id)
+    state.notifications.put_review(AddressReview(1, state.audit.count))
 
 
 @timer("expiry", "sessions, tokens and invitations expire")

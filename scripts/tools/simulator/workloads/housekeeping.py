@@ -45,6 +45,7 @@ from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailTex
 from deskraft.statemachine.delivery.notifications.model import (
     AnnounceReports,
     ConfirmAddress,
+    RequestCode,
     SetNotifications,
 )
 from deskraft.statemachine.delivery.sinks import model as sinks
@@ -174,6 +175,7 @@ class Housekeeping:
         yield MakeToken(f"t-{name}", name, _hash(f"token {name}"), ("bookings:read",), LIFETIME_MS), member
         yield NoteTokenUse(f"t-{name}"), NODE
         yield SetNotifications(address, "en", ("confirmed",), 60), member
+        yield RequestCode(""), member
         yield ConfirmAddress(address), member
         yield SetNotifications(f"other-{address}", "en", (), 0), member
         yield DeclineAddress(name, mailbox_of(f"other-{address}")), NODE

@@ -17,6 +17,7 @@ from scripts.tools.seeds import seed_of_run
 from tests.api.support.office_year import SyncedOffice
 
 WEEKS = 52
+TWO_RETURNERS_SEED = 257166662
 nightly = partial(pytest.param, marks=pytest.mark.nightly)
 with_and_without_ids = pytest.mark.parametrize("has_ids", [True, False])
 
@@ -42,7 +43,24 @@ async def test_year_of_nightly_lists_keeps_everybody_in_their_own_account(node, 
     assert differences(node.replica.state) == []
 
 
+@pytest.mark.nightly
+@with_and_without_ids
+@pytest.mark.timeout(900)
+async def test_year_in_which_two_returners_have_had_one_mailbox_keeps_them_apart(node, has_ids):
+    await SyncedOffice(node, TWO_RETURNERS_SEED, has_ids=has_ids, answers_every=14).run(365)
+
+
+@pytest.mark.nightly
+@with_and_without_ids
+@pytest.mark.timeout(900)
+async def test_year_with_two_returners_fails_if_no_address_is_paused(node, monkeypatch, has_ids):
+    monkeypatch.setattr(gates, "ADDRESS_PAUSED", 99)
+    with pytest.raises(AssertionError, match=r"a link let|locked out in silence"):
+        await SyncedOffice(node, TWO_RETURNERS_SEED, has_ids=has_ids, answers_every=14).run(365)
+
+
 def replaced_address_stays_trusted(patch):
+    patch.setattr(gates, "ADDRESS_PAUSED", 99)
     patch.setattr(addresses, "is_released", lambda *_: False)
     patch.setattr("deskraft.api.accounts.password_recovery.is_released", lambda *_: False)
 
@@ -88,7 +106,7 @@ def block_suspends_nothing(patch):
         nightly(similar_heading_says_who_has_left, 1, "is blocked|has no account"),
         nightly(cut_file_is_imported, 1, "a cut file was imported"),
         nightly(id_reopens_account_under_another_name, 1, "share an account"),
-        nightly(block_suspends_nothing, 1, "lost the front desk|wrong role"),
+        nightly(block_suspends_nothing, 2, "lost the front desk|wrong role"),
     ],
 )
 async def test_model_notices_planted_bug(node, monkeypatch, plant, seed, complaint):
@@ -116,19 +134,6 @@ def old_sheet_ends_doubts(patch):
     patch.setattr(held_rows.Holding, "_with_next_holders", without_doubts)
 
 
-def blocked_account_is_not_in_doubt(patch):
-    in_doubt = held_rows.Holding._addresses_in_doubt
-
-    def of_active_accounts(self, *args, **terms):
-        return {
-            user_id
-            for user_id in in_doubt(self, *args, **terms)
-            if not addresses.has_left(self._state, user_id)
-        }
-
-    patch.setattr(held_rows.Holding, "_addresses_in_doubt", of_active_accounts)
-
-
 def no_row_is_held(patch):
     patch.setattr(people, "concerns_whole_file", lambda *_: True)
 
@@ -154,7 +159,6 @@ def no_advice_is_sent(patch):
         nightly(marriage_is_no_question, "second account|waits and is blocked"),
         (no_address_is_in_doubt, "a link let"),
         nightly(old_sheet_ends_doubts, "a link let"),
-        nightly(blocked_account_is_not_in_doubt, "a link let"),
         nightly(no_row_is_held, "one row stopped the list"),
         nightly(nobody_is_missing_while_a_row_waits, "has left and is not blocked"),
         nightly(no_advice_is_sent, "locked out in silence"),

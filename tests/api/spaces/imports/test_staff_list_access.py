@@ -250,7 +250,7 @@ async def test_refused_list_stores_its_doubts_once_and_ends_none(node):
     before = account_summaries(node)
     short = f"{staff_table(1)}{SUCCESSOR}\nMax Horn,{MAX}\n"
     await import_table(node, "people", short, sync=True, hold=True, dry=True)
-    await import_table(node, "people", short, sync=True)
+    await import_table(node, "people", short, sync=True, dry=True)
     assert await reset_goes_to(node, IDA) == "ida"
     for _ in range(2):
         assert line_codes((await import_table(node, "people", short, sync=True, hold=True))["lines"]) == [

@@ -12,7 +12,6 @@ from deskraft.api.app import SERVICES
 from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.node.delivery.mail import staff_lists
-from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import MAX_HELD_ROWS, MAX_RESETS_PER_USER
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import PASSWORD, expect_problem
@@ -29,6 +28,7 @@ from tests.api.support.staff_lists import (
     accept_invitation,
     account_summaries,
     administer,
+    advice_for,
     blocked_logins,
     confirm_idas_address,
     held_row_notices,
@@ -46,19 +46,6 @@ from tests.api.support.staff_lists import (
     warnings_of,
 )
 from tests.client.support.shell import Shell
-
-
-async def advice_for(node, name):
-    """Use "Forgot password", which must make no link. Return the address and the opening of the email, or None."""
-    assert await reset_goes_to(node, name) is None
-    state = node.replica.state
-    index, position, event = state.feed.after((state.index, -1), 10)[0]
-    to = addressee(state, (index, position), event)
-    if to is None:
-        return None
-    mail = staff_lists.reset_advice(state, event.user_id, event.advice)
-    assert (mail.page, mail.code) == (None, "")
-    return to.address, mail.opening
 
 
 @pytest.mark.parametrize(
@@ -118,8 +105,11 @@ async def test_inherited_address_opens_no_account_until_the_answer(node, sync, c
 @pytest.mark.parametrize("hold", [False, True])
 async def test_doubt_ends_when_the_complete_list_no_longer_has_its_row(node, hold):
     await sync_with_hold(node, f"Ida Falk,{IDA}")
+    await accept_invitation(node, "ida")
     await sync_with_hold(node)
     await administer(node, "ida", "unblock")
+    token = (await node.tokens("ida"))["access_token"]
+    await confirm_idas_address(node, token, IDA)
     await sync_with_hold(node, f"Ivo Falk,{IDA}")
     assert await reset_goes_to(node, IDA) is None
     await sync_with_hold(node, hold=hold)
@@ -201,9 +191,10 @@ async def test_doubtful_row_refuses_the_file_and_with_hold_only_waits(node, doub
     await sync_list(node, staff_row(), staff_row(2, "Max Horn", MAX))
     before = account_summaries(node)
     rows = doubtful, staff_row(3, "Jon Berg", "jon@example.com")
-    assert (await sync_list(node, *rows))["lines"]
     assert (await sync_list(node, *rows, hold=True, dry=True))["held"]
-    assert (account_summaries(node), await held_row_notices(node)) == (before, [])
+    assert await held_row_notices(node) == []
+    assert (await sync_list(node, *rows))["lines"]
+    assert account_summaries(node) == before
     view = await sync_list(node, *rows, hold=True)
     assert (people_counts(view)[:3], blocked_logins(node), account_summaries(node)["ida"]) == (
         (1, 0, 1),
@@ -353,9 +344,11 @@ async def test_changed_address_is_told_what_to_do_until_it_gets_links(node):
     await sync_list(node, staff_row())
     token = await accept_invitation(node, "ida")
     await sync_list(node, staff_row(address=NEW_ADDRESS))
-    for name in (NEW_ADDRESS.upper(), IDA, "ida"):
+    for name in (NEW_ADDRESS.upper(), "ida"):
         address, text = await advice_for(node, name)
         assert (address, "log in as ida" in text) == (NEW_ADDRESS, True)
+    address, text = await advice_for(node, IDA)
+    assert (address, "confirmed again" in text) == (IDA, True)
     await confirm_idas_address(node, token, NEW_ADDRESS)
     for _ in range(MAX_RESETS_PER_USER - 3):
         assert "tomorrow" in (await advice_for(node, NEW_ADDRESS))[1]

@@ -117,10 +117,7 @@ async def test_swapped_addresses_are_corrected_by_one_list(node, joined):
         await accept_invitation(node, login)
     swapped = staff_row(address=MAX), staff_row(2, "Max Horn", IDA)
     view = await sync_list(node, *swapped)
-    assert (people_counts(view)[1], warnings_of(view)) == (
-        2,
-        [("address-passed-on", login) for login in joined],
-    )
+    assert (people_counts(view)[1], warnings_of(view), view["emails_paused"]) == (2, [], len(joined))
     assert [account_summaries(node)[login][1] for login in ("ida", "max")] == [MAX, IDA]
     assert not node.replica.state.registration.by_account.keys() & {
         id_by_login(node, "ida"),
