@@ -7,6 +7,7 @@
 
 import { doubt, firstIndex, heard, origins, Problem } from "./api.js";
 import { onClock, pause } from "./clock.js";
+import { MAX_FILTER_WORDS } from "./facts.js";
 import { onHang, watched } from "./hang_detection.js";
 import { Listeners, notify } from "./listeners.js";
 import { abortWith, fetchResponse, NetworkFailure, received } from "./network.js";
@@ -96,6 +97,9 @@ onClock("wake", restart); // after system sleep, the connection may be silently 
 function query() {
   const all = [...followers];
   asked = [...new Set(all.flatMap((each) => each.types))].sort();
+  // A node accepts only so many types. Their families, such as "deskraft.user", are fewer.
+  if (asked.length > MAX_FILTER_WORDS)
+    asked = [...new Set(asked.map((type) => type.split(".", 2).join(".")))];
   const params = new URLSearchParams({ type: asked.join(",") });
   if (place) params.set("last_event_id", place);
   return params;

@@ -5,6 +5,7 @@ export const AUTHORITY_SETTING = "peer_tls.ca_file";
 export const BACKUP_PAGE = "docs/operating/runbook/backup-old.md";
 export const CHECK_IN_EARLY_MS = 900000;
 export const MAX_ADDRESS = 254;
+export const MAX_FILTER_WORDS = 20;
 export const MAX_LOGIN = 64;
 export const MAX_PAGE = 200;
 export const MAX_PASSWORD = 128;

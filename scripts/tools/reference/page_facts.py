@@ -11,6 +11,7 @@ from deskraft.api.booking.reports import booking_report
 from deskraft.api.core.routing.endpoint import MAX_LIMIT
 from deskraft.api.core.routing.user_filters import MAX_SEARCH_CHARACTERS
 from deskraft.api.core.views.people import FOLDED_LETTERS
+from deskraft.api.delivery.events.routes import MAX_FILTER_WORDS
 from deskraft.api.spaces.imports import schemas
 from deskraft.api.spaces.imports.reader.decoding import ENCODINGS
 from deskraft.api.spaces.imports.reader.table import DATE_FIELDS
@@ -42,6 +43,7 @@ _FOR_MEMBERS: Facts = {
     "BACKUP_PAGE": failures.BACKUP_PAGE,
     "CHECK_IN_EARLY_MS": EARLY_MS,
     "MAX_ADDRESS": limits.MAX_ADDRESS_CHARS,
+    "MAX_FILTER_WORDS": MAX_FILTER_WORDS,
     "MAX_LOGIN": login_names.MAX_CHARACTERS,
     "MAX_PAGE": MAX_LIMIT,
     "MAX_PASSWORD": password_strength.MAX_CHARACTERS,

@@ -11,6 +11,7 @@ import { isLive } from "../../lib/spaces.js";
 import { dayName, earliestToday, nearMoment } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { adminList, adminRow, confirmForm, field, form, href, t } from "./common.js";
+import { madeSecrets } from "./made_secrets.js";
 
 const HOLDERS_SHOWN = 20;
 
@@ -42,7 +43,7 @@ export function membershipCard(who, redraw) {
     });
     await form({
       title: `${nameOf(who)} · ${t("column.last_day")}`,
-      content: [field(t("column.last_day"), day), el("p", { text: t("leaver.hint") })],
+      content: [field(t("column.last_day"), day), el("p", { text: t("leaver.hint") }), madeSecrets(who)],
       send: t("save"),
       work: editSender(
         () => ({ lastDay: day.value }),
