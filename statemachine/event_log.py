@@ -142,10 +142,12 @@ class EventLog:
         """Append one or more events, evicting the oldest events beyond FEED_EVENTS_KEPT."""
         assert rows[0][:2] > (self.last or self.lost_through)
         newest = self._newest
+        previous = []
         for number, (_, _, event) in enumerate(rows, self._evicted + len(self._rows)):
             user_id = _RECIPIENT_OF[type(event)](event)
-            self._previous.append(newest.get(user_id, -1))
+            previous.append(newest.get(user_id, -1))
             newest[user_id] = number
+        self._previous.extend(previous)
         self._rows.extend(rows)
         self.last = rows[-1][:2]
         if (excess := len(self._rows) - FEED_EVENTS_KEPT) > 0:

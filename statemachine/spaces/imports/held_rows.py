@@ -16,6 +16,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id
 
 HELD_ROW_WORK = 10  # Work units for validating one held row.
+_NO_ROW = HeldRow(key="", question="", line=0, address="")
 
 
 def is_within_limits(held: HeldRows) -> bool:
@@ -39,7 +40,7 @@ def _is_valid(tables: Tables, row: HeldRow) -> bool:
         return False
     if len(row.passed_on_ids) > len(row.doubted_ids) or not set(row.passed_on_ids) <= set(row.doubted_ids):
         return False
-    are_users = all(user_id in tables.accounts.users for user_id in (*row.user_ids, *row.doubted_ids))
+    are_users = tables.accounts.users.keys() >= {*row.user_ids, *row.doubted_ids}
     return are_users and is_id(row.key) and is_id(row.question)
 
 
@@ -48,40 +49,40 @@ def hold(tables: Tables, context: ApplyContext, held: HeldRows) -> None:
     announced = {(row.key, row.question) for row in tables.held_rows.by_key.values()}
     meant_before = tables.held_rows.meant_ids
     earlier = tables.held_rows.by_key
-    doubted_before = {user_id for user_id in _doubted_ids(held) if addresses.is_in_doubt(tables, user_id)}
+    in_doubt = set(_ids_in_doubt(tables))
     tables.held_rows.replace_all(held.rows)
     follow_held_rows(tables, context, sorted(meant_before ^ tables.held_rows.meant_ids))
     if tables.version >= gates.ADDRESS_PAUSED:
-        _stop_emails(tables, context, earlier, held, doubted_before)
-    for user_id in _doubted_ids(held):
-        if addresses.is_in_doubt(tables, user_id):
-            tables.accounts.drop_reset(user_id)
+        _stop_emails(tables, context, earlier, in_doubt)
+    for user_id in _ids_in_doubt(tables):
+        tables.accounts.drop_reset(user_id)
     if any((row.key, row.question) not in announced for row in held.rows):
         for user_id in administrators_to_notify(tables, context):
             context.record(RowsHeld(user_id, len(held.rows), context.now_ms))
 
 
-def _doubted_ids(held: HeldRows) -> list[str]:
-    return [user_id for row in held.rows for user_id in row.doubted_ids]
-
-
 def _stop_emails(
-    tables: Tables,
-    context: ApplyContext,
-    earlier: dict[str, HeldRow],
-    held: HeldRows,
-    doubted_before: set[str],
+    tables: Tables, context: ApplyContext, earlier: dict[str, HeldRow], in_doubt: set[str]
 ) -> None:
-    """Act on what each row says for the first time. A row that the list repeats does not undo a user's proof."""
-    doubted: dict[str, None] = {}
-    for row in held.rows:
-        before = earlier.get(row.key)
-        for user_id in sorted(set(row.passed_on_ids).difference(before.passed_on_ids if before else ())):
-            addresses.pause(tables, context, user_id, "list")
-        doubted |= dict.fromkeys(
-            sorted(set(row.doubted_ids).difference(before.doubted_ids if before else ()))
-        )
-    for user_id in doubted:
+    """Act on what each row says for the first time. A row that the list repeats does not undo a user's proof.
+
+    `earlier` holds the rows that were stored before, and `in_doubt` the users whose doubt they had not cleared.
+    """
+    doubted_ids: set[str] = set()
+    passed_on_ids: set[str] = set()
+    for row in tables.held_rows.by_key.values():
+        before = earlier.get(row.key, _NO_ROW)
+        doubted_ids |= set(row.doubted_ids).difference(before.doubted_ids)
+        passed_on_ids |= set(row.passed_on_ids).difference(before.passed_on_ids)
+    for user_id in sorted(passed_on_ids):
+        addresses.pause(tables, context, user_id, "list")
+    for user_id in sorted(doubted_ids):
         addresses.raise_doubt(tables, context, user_id)
-        if user_id not in doubted_before and not addresses.is_paused(tables, user_id):
+        if user_id not in in_doubt and not addresses.is_paused(tables, user_id):
             addresses.announce_pause(tables, context, user_id)
+
+
+def _ids_in_doubt(tables: Tables) -> list[str]:
+    return [
+        user_id for user_id in sorted(tables.held_rows.doubted_ids) if addresses.is_in_doubt(tables, user_id)
+    ]

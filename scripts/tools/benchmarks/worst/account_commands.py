@@ -67,6 +67,7 @@ from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.calendars.model import CloseCalendar, OpenCalendar
+from deskraft.statemachine.delivery.notifications.model import unsubscribed
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
 from deskraft.statemachine.versions import SINCE
@@ -212,6 +213,17 @@ def _import_people(office: Office) -> Command:
             user.id, user.login, user.login_key, joined, True, "Renamed", "", Listing("id"), leaving=leaving
         )
     return ImportPeople(tuple(people), held=_held_rows(office))
+
+
+@command(ImportPeople, "puts many addresses in doubt")
+def _doubt_addresses(office: Office) -> Command:
+    user_ids = office.people[: office.size.request(limits.MAX_HELD_ACCOUNTS)]
+    for user_id in user_ids:
+        settings = unsubscribed(user_id, f"{user_id}@example.com", "en")
+        office.state.notifications.put_settings(replace(settings, confirmed=True, revision="1.1"))
+    is_storable = office.state.version >= SINCE["HeldRows"]
+    row = HeldRow(key="row", question="new", line=2, address="", doubted_ids=tuple(user_ids))
+    return ImportPeople((), held=HeldRows((row,)) if is_storable else None)
 
 
 def _held_rows(office: Office) -> HeldRows | None:
