@@ -14,8 +14,10 @@ Guarantees for calendar apps:
 
 from __future__ import annotations
 
+import re
+import time
 from collections.abc import Iterable, Sequence
-from datetime import UTC, datetime
+from functools import lru_cache
 
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.record import CELL_MS
@@ -25,6 +27,10 @@ from deskraft.statemachine.state import State
 MAX_SEQUENCE = 2**31 - 1
 MAX_LINE_OCTETS = 75  # The maximum length of a line, excluding the line break (RFC 5545, 3.1).
 
+_ESCAPES = str.maketrans(
+    dict.fromkeys(map(chr, (*range(0x20), 0x7F))) | {"\\": "\\\\", ";": "\\;", ",": "\\,", "\n": "\\n"}
+)
+_NOT_PLAIN = re.compile(f"[{re.escape(''.join(map(chr, _ESCAPES)))}]")
 _BUSY = ("TRANSP:OPAQUE", "X-MICROSOFT-CDO-BUSYSTATUS:BUSY", "X-MICROSOFT-CDO-INTENDEDSTATUS:BUSY")
 _FREE = ("TRANSP:TRANSPARENT", "X-MICROSOFT-CDO-BUSYSTATUS:FREE", "X-MICROSOFT-CDO-INTENDEDSTATUS:FREE")
 
@@ -96,16 +102,17 @@ def label_of(state: State, space_id: str, seat_id: str) -> str:
     return seat_id if details is None else details.label
 
 
+@lru_cache(maxsize=4096)  # The bookings of a feed share a few times of each day.
 def instant(instant_ms: int) -> str:
     """Format Unix milliseconds as an iCalendar DATE-TIME in UTC (RFC 5545, 3.3.5)."""
-    return datetime.fromtimestamp(instant_ms // 1000, UTC).strftime("%Y%m%dT%H%M%SZ")
+    return time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(instant_ms // 1000))
 
 
 def text(value: str) -> str:
     """Escape a TEXT value (RFC 5545, 3.3.11). Control characters other than line breaks are not allowed, and are dropped."""
-    escaped = value.replace("\\", "\\\\").replace(";", "\\;").replace(",", "\\,")
-    escaped = escaped.replace("\r\n", "\\n").replace("\n", "\\n")
-    return "".join(char for char in escaped if char >= " " and char != "\x7f")
+    if not _NOT_PLAIN.search(value):
+        return value
+    return value.replace("\r\n", "\n").translate(_ESCAPES)
 
 
 def parameter(value: str) -> str:
@@ -116,20 +123,18 @@ def parameter(value: str) -> str:
 
 def content(lines: Iterable[str]) -> bytes:
     """Fold and encode content lines into an iCalendar object."""
-    return b"".join(folded(line) for line in lines)
+    encoded = [line.encode() for line in lines]
+    folded = [line if len(line) <= MAX_LINE_OCTETS else _folded(line) for line in encoded]
+    return b"\r\n".join([*folded, b""])
 
 
-def folded(line: str) -> bytes:
-    """Encode one content line with its CRLF, folding it at character boundaries if it is too long."""
-    if len(encoded := line.encode()) <= MAX_LINE_OCTETS:
-        return encoded + b"\r\n"
-    chunks: list[bytes] = []
-    chunk = b""
-    for char in line:
-        octets = char.encode()
-        if len(chunk) + len(octets) > MAX_LINE_OCTETS:
-            chunks.append(chunk)
-            chunk = b" "
-        chunk += octets
-    chunks.append(chunk)
-    return b"\r\n".join(chunks) + b"\r\n"
+def _folded(line: bytes) -> bytes:
+    """Fold a long line of UTF-8 between its characters."""
+    chunks = []
+    while len(line) > MAX_LINE_OCTETS:
+        end = MAX_LINE_OCTETS
+        while line[end] & 0xC0 == 0x80:  # This octet continues a character.
+            end -= 1
+        chunks.append(line[:end])
+        line = b" " + line[end:]
+    return b"\r\n".join([*chunks, line])

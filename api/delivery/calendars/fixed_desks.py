@@ -2,44 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable
 from datetime import date
 
 from msgspec.structs import replace
 
-from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.assignments import presences_at
 from deskraft.statemachine.booking.assignments.days import within
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.state import State
 
-DESKS_A_TURN = 500
 
+def desks_on(state: State, desks: Iterable[Assignment], day: int, *, released: bool = False) -> list[Booking]:
+    """Return one booking for each fixed desk that is held on a local date, given as an ordinal.
 
-async def days_of_desks(
-    state: State, desks: Sequence[Assignment], first: int, last: int, most: int, *, released: bool = False
-) -> list[Booking]:
-    """Return one booking per fixed desk and open date from `first` to `last` (date ordinals).
-
-    Stop after the date on which the count reaches `most`. If `released` is true, released days are included as cancelled bookings.
+    If `released` is true, a released day is included as a cancelled booking.
     """
-    bookings: list[Booking] = []
+    on = date.fromordinal(day)
+    suffix = f"-{on}"
     by_space: dict[str, list[Assignment]] = {}
+    cancelled_ids = set()
     for desk in desks:
-        if desk.first_day <= last and first <= desk.last_day:
+        if desk.first_day <= day <= desk.last_day:
             by_space.setdefault(desk.space_id, []).append(replace(desk, released=()) if released else desk)
-    released_days = {desk.id: desk.released for desk in desks}
-    async for day in paced(range(first, last + 1) if by_space else (), 1 + DESKS_A_TURN // (1 + len(desks))):
-        if len(bookings) >= most:
-            break
-        on = date.fromordinal(day)
-        for space_id, of_space in by_space.items():
-            for presence in presences_at(state, state.spaces.by_id[space_id], on, of_space):
-                is_released = within(released_days[presence.id], day, day)
-                bookings.append(
-                    replace(
-                        presence, id=f"{presence.id}-{on}", status="cancelled" if is_released else "confirmed"
-                    )
-                )
-    return bookings
+            if released and within(desk.released, day, day):
+                cancelled_ids.add(desk.id)
+    return [
+        replace(
+            presence,
+            id=presence.id + suffix,
+            status="cancelled" if presence.id in cancelled_ids else "confirmed",
+        )
+        for space_id, of_space in by_space.items()
+        for presence in presences_at(state, state.spaces.by_id[space_id], on, of_space)
+    ]

@@ -11,7 +11,6 @@ invalid URL returns a plain 404.
 
 from __future__ import annotations
 
-import hashlib
 import re
 from typing import Annotated
 
@@ -131,8 +130,8 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
     """Returns an RFC 5545 calendar with times in UTC. `UID` is stable, and `SEQUENCE` increases with each change.
 
     A personal feed keeps cancelled bookings for 30 days and past bookings for 90. A space's feed covers yesterday through the
-    next 92 days. A feed has at most 1,000 booking events, plus up to 1,000 fixed-desk days from yesterday on. The feeds of a
-    blocked user return 404.
+    next 92 days. It has at most 50,000 events, and a personal feed at most 1,000 bookings. If a limit cuts a feed, an all-day
+    event whose `UID` begins with `limit-` says what is missing. The feeds of a blocked user return 404.
     """
     secret = context.request.match_info["secret"]
     state = await context.read_state()
@@ -146,9 +145,8 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
     services = context.services
     CALLER.set(feed.user_id)
     content = await calendar_of(services.replica, feed, services.config.cluster, services.replica.now_ms())
-    tag = f'"{hashlib.blake2b(content, digest_size=16).hexdigest()}"'
     # The URL is a secret capability, so keep it out of Referer headers and shared caches.
-    private = (("ETag", tag), ("Referrer-Policy", "no-referrer"))
+    private = (("Referrer-Policy", "no-referrer"),)
     response = content_response(content, _CONTENT_TYPE, context.index, extra=private)
     response.headers["Cache-Control"] = "private, no-cache"
     return response

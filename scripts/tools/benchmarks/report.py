@@ -121,8 +121,9 @@ def tables(report: Report) -> str:
     rows = [
         (f"{case_of(key)}: {GOALS[key].title}", shown(value))
         for key, value in report.figures.items()
-        # The office case prints its own tables, without the open pages.
-        if not GOALS[key].wanted and (case_of(key) != "office" or key.startswith("office.pages."))
+        # The office case prints its own tables, without the open pages, the bell and the feed.
+        if not GOALS[key].wanted
+        and (case_of(key) != "office" or key.startswith(("office.pages.", "office.bell.", "office.feed.")))
     ]
     if rows:
         lines += ["", *columns(("figure", "measured"), rows)]

@@ -135,7 +135,7 @@ SHARES = (
         _OWN_TESTS + "test_tokens_are_limited_per_user_and_freed_by_blocking",
     ),
     Share(
-        "icalendar.MAX_EVENTS",
+        "selection.MAX_EVENTS",
         "In a member's calendar feed, the organiser with the most meetings loses their oldest",
         "Kept",
         "api/booking/rooms/test_meetings.py::test_invitations_do_not_push_own_bookings_out_of_a_feed",
@@ -235,6 +235,7 @@ NOT_SHARED = {
         MAX_SETTLED_ROWS MAX_ALTERNATIVES_SAME_SEAT MAX_ALTERNATIVES_OTHER_SEATS ALTERNATIVES_REACH_CELLS MAX_SEATS_EXAMINED
         checks.MAX_COUNTER login_throttle.rules.MAX_COUNT sessions.rules.MAX_FORGOTTEN_KEYS sinks.rules.MAX_COUNTED_ATTEMPTS
         frames.MAX_BODY_BYTES store.MAX_DAY_TUPLE segments.MAX_BLOCK_BYTES transfer.MAX_ARCHIVE_CHUNK_BYTES icalendar.MAX_SEQUENCE
+        selection.MAX_SPACE_EVENTS
         recurrence.MAX_DISTANCE
         sink_scheduler.MAX_ATTEMPTS smtp_oauth.MAX_RESPONSE_BYTES webhook.MAX_BODY_BYTES proposals.MAX_COMMAND_BYTES
         proposals.MAX_BATCH_COMMANDS proposals.MAX_BATCH_BYTES client_credentials.MAX_FORM_BYTES passkeys.MAX_CREDENTIAL_BYTES

@@ -3,21 +3,27 @@
 from __future__ import annotations
 
 import random
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime, timedelta
+from itertools import product
 from typing import Any
 
 import icalendar
 import pytest
+from msgspec.structs import replace
 
 from deskraft.api.auth.feed_secrets import FeedSecrets, hash_of
-from deskraft.api.delivery.calendars import icalendar as ical
+from deskraft.api.delivery.calendars import selection
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery.icalendar import folded, sequence_of
+from deskraft.node.delivery.icalendar import content, sequence_of
 from deskraft.node.delivery.icalendar import text as escaped
+from deskraft.statemachine.accounts.users.model import GUEST
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Seat
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import Node, expect_problem
-from tests.api.support.accounts import create_clerk
+from tests.api.support.accounts import create_clerk, id_of
 from tests.api.support.bookings import book_two_hours
 from tests.api.support.delivery import calendar_events, calendar_path, create_calendar
 from tests.api.support.paths import CALENDARS
@@ -61,9 +67,9 @@ async def test_cancelled_and_moved_events_keep_uid_and_increase_sequence(node: N
     cancelled, elsewhere = after[f"{one['id']}@demo.deskraft"], after[f"{two['id']}@demo.deskraft"]
     assert (cancelled["STATUS"], cancelled["TRANSP"]) == ("CANCELLED", "TRANSPARENT")
     assert elsewhere["DTSTART"].dt == datetime(2026, 12, 3, 7, tzinfo=UTC)
-    node.replica.advance(ical.CANCELLED_DAYS * 86_400 + 60)
+    node.replica.advance(selection.CANCELLED_DAYS * 86_400 + 60)
     assert list(await calendar_events(node, path)) == [f"{two['id']}@demo.deskraft"]
-    node.replica.advance(ical.PAST_DAYS * 86_400)
+    node.replica.advance(selection.PAST_DAYS * 86_400)
     assert not await calendar_events(node, path)
 
 
@@ -159,14 +165,58 @@ async def test_space_feed_is_limited_by_date_range_and_event_count(
     for day in (1, 2, 3):
         await book_two_hours(node, token, day=day)
     assert len(await calendar_events(node, path)) == 3
-    monkeypatch.setattr(ical, "MAX_EVENTS", 2)
-    assert len(await calendar_events(node, path)) == 2
+    monkeypatch.setattr(selection, "MAX_SPACE_EVENTS", 3)
+    assert len(await calendar_events(node, path)) == 3, "a feed that just fits has no mark"
+    monkeypatch.setattr(selection, "MAX_SPACE_EVENTS", 2)
+    mark, *events = (await calendar_events(node, path)).values()
+    assert [event["DTSTART"].dt.day for event in events] == [1, 2]
+    today = datetime.fromtimestamp(node.replica.now_ms() / 1000, UTC).date()
+    assert (mark["DTSTART"].dt, mark["DTEND"].dt) == (date(2026, 12, 3), today + timedelta(93))
+    assert mark["SUMMARY"].startswith("Too many bookings")
     node.replica.set_clock("2026-12-03T20:00:00+03:00")
     assert [each["DTSTART"].dt.day for each in (await calendar_events(node, path)).values()] == [2, 3]
-    monkeypatch.setattr(ical, "DAYS_AHEAD", -1)
+    monkeypatch.setattr(selection, "DAYS_AHEAD", -1)
     assert [each["DTSTART"].dt.day for each in (await calendar_events(node, path)).values()] == [2], (
         "yesterday alone"
     )
+
+
+async def test_space_feed_has_every_day_of_two_hundred_desks(node: Node) -> None:
+    token, state = await node.user(), node.replica.state
+    state.put_space(
+        replace(state.spaces.by_id["hq"], seats=tuple(Seat(f"S{n}", f"S{n}") for n in range(200)))
+    )
+    path = (await create_calendar(node, token, {"space_id": "hq"}))["path"]
+    today = node.replica.now_ms() // selection.DAY_MS
+    for seat, day, hour in product(range(200), range(today - 1, today + 93), (7, 11)):
+        start = day * CELLS_PER_DAY + hour * 12
+        name = f"b{seat}-{start}"
+        state.bookings.add(
+            Booking(name, "hq", f"S{seat}", GUEST, start, start + 48, "confirmed", 0, 0, "1.0")
+        )
+    feed = await (await node.get(path)).read()
+    assert feed.count(b"BEGIN:VEVENT") == 200 * 94 * 2 and b"UID:limit-" not in feed
+
+
+async def test_fixed_desks_count_towards_the_limit_of_a_space_feed(node: Node, monkeypatch) -> None:
+    token, admin = await node.user(), await node.admin()
+    desk = {"seat_id": "A1", "user_id": await id_of(node, token), "from": "2026-12-01"}
+    assert (await node.post("/api/v1/spaces/hq/assignments", desk, admin)).status == 201
+    path = (await create_calendar(node, token, {"space_id": "hq"}))["path"]
+    monkeypatch.setattr(selection, "MAX_SPACE_EVENTS", 2)
+    mark, *events = (await calendar_events(node, path)).values()
+    assert ([event["DTSTART"].dt.day for event in events], mark["DTSTART"].dt) == ([1, 2], date(2026, 12, 3))
+
+
+@pytest.mark.parametrize("limit", ["MAX_EVENTS", "MAX_SCANNED"])
+async def test_own_feed_is_marked_only_if_a_limit_cuts_it(node: Node, monkeypatch, limit: str) -> None:
+    token = await node.user()
+    path = await calendar_path(node, token)
+    monkeypatch.setattr(selection, limit, 2)
+    for day, marks in ((1, 0), (2, 0), (3, 1)):
+        await book_two_hours(node, token, day=day)
+        uids = list(await calendar_events(node, path))
+        assert (len(uids), sum(uid.startswith("limit-") for uid in uids)) == (min(day, 2) + marks, marks)
 
 
 async def test_feed_for_invalid_space_or_seat_is_rejected(node: Node) -> None:
@@ -245,7 +295,7 @@ def test_text_round_trips_through_folding_and_escaping() -> None:
             "END:VEVENT",
             "END:VCALENDAR",
         ]
-        data = b"".join(folded(line) for line in lines)
+        data = content(lines)
         assert all(len(line) <= 75 for line in data.split(b"\r\n"))
         assert all(line.decode() is not None for line in data.split(b"\r\n"))
         (event,) = icalendar.Calendar.from_ical(data).walk("VEVENT")

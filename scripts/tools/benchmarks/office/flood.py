@@ -48,18 +48,18 @@ async def _flood(
         writer.close()
 
 
-def _loop_cpu_ms(pid: int) -> float:
+def loop_cpu_ms(pid: int) -> float:
     """Return the CPU time of a process's main thread."""
     return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e6
 
 
-async def _probe(address: tuple[str, int], pid: int, gaps_ms: list[float]) -> None:
+async def probe(address: tuple[str, int], pid: int, gaps_ms: list[float]) -> None:
     """Record the CPU time that the node's event loop uses between two answers to `/livez`."""
-    requester, before_ms = Requester(address), _loop_cpu_ms(pid)
+    requester, before_ms = Requester(address), loop_cpu_ms(pid)
     try:
         while True:
             await requester.raw(compose("GET", "/livez", b"", b""))
-            now_ms = _loop_cpu_ms(pid)
+            now_ms = loop_cpu_ms(pid)
             gaps_ms.append(now_ms - before_ms)
             before_ms = now_ms
             await asyncio.sleep(PROBE_SECONDS)
@@ -75,7 +75,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         leader, term = await common.leader_of(nodes), await admin.term()
         address, script, paths = nodes.addresses[leader], Office(world, SEATS), _paths(world)
         statuses, gaps_ms = Counter[int](), list[float]()
-        tasks = [asyncio.create_task(_probe(address, nodes.pids()[leader], gaps_ms))]
+        tasks = [asyncio.create_task(probe(address, nodes.pids()[leader], gaps_ms))]
         tasks += [
             asyncio.create_task(_flood(address, admin.header, paths, statuses)) for _ in range(PARALLEL)
         ]

@@ -1,6 +1,6 @@
 """Benchmark `office`: the office workload at two sizes and at a fixed rate, in rounds that alternate between sizes and systems.
 
-A last round on this tree adds open pages (`pages.py`).
+A last round on this tree adds open pages (`pages.py`). Then `long_reads.py` measures the bell and a calendar feed.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from scripts.tools.benchmarks import cases, over_http, paired, people, report
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.goals.table import OFFICE_CALLS, OFFICE_SEATS, shown
 from scripts.tools.benchmarks.load import Load
-from scripts.tools.benchmarks.office import pages
+from scripts.tools.benchmarks.office import long_reads, pages
 from scripts.tools.benchmarks.office.workload import STEADY_PER_SECOND, Administrator, Office, space
 from scripts.tools.benchmarks.people import USERS
 
@@ -76,6 +76,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         figures = await pages.run(nodes, script, admin, chosen.seconds)
         for nodes, world in clusters:
             await common.audit(nodes, world)
+    figures |= await long_reads.run(Path(tempfile.mkdtemp(dir=folder)))
     measured = {(system.name, seats): rounds for system, seats, _, rounds in turns}
     print("", *_table(measured), "", *_steady_table(steady), sep="\n", flush=True)
     release = paired.compared(chosen)[0]

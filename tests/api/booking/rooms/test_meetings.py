@@ -6,7 +6,7 @@ import msgspec
 import pytest
 from icalendar import Calendar
 
-from deskraft.api.delivery.calendars import icalendar
+from deskraft.api.delivery.calendars import selection
 from deskraft.api.spaces.spaces import admin
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.delivery.notifications.model import Notifications
@@ -169,13 +169,15 @@ async def test_calendar_feed_marks_room_as_busy_and_desk_as_free(room_office):
 
 
 async def test_invitations_do_not_push_own_bookings_out_of_a_feed(room_office, monkeypatch):
-    monkeypatch.setattr(icalendar, "MAX_EVENTS", 2)
+    monkeypatch.setattr(selection, "MAX_EVENTS", 2)
     await room_office.book("A2", token=room_office.bob)
     room_office.node.replica.advance(1)
     await book_meeting(room_office)
     await book_meeting(room_office, "B1")
     feed = await (await room_office.node.get(await calendar_path(room_office.node, room_office.bob))).text()
-    assert sorted(re.findall(r"TRANSP:(\w+)", feed)) == ["OPAQUE", "TRANSPARENT"]
+    marker, *events = feed.split("BEGIN:VEVENT")[1:]
+    assert "UID:limit-oldest" in marker
+    assert sorted(re.findall(r"TRANSP:(\w+)", "".join(events))) == ["OPAQUE", "TRANSPARENT"]
 
 
 async def test_invitations_are_updated_and_cancelled_with_the_booking(room_office, mails):
