@@ -39,7 +39,12 @@ from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.search_length import examples
-from tests.statemachine.support.bookings import join_waitlist, waitlist_entry, waitlist_status
+from tests.statemachine.support.bookings import (
+    has_promoted_seat,
+    join_waitlist,
+    waitlist_entry,
+    waitlist_status,
+)
 
 
 def rested(world: World) -> None:
@@ -262,6 +267,8 @@ def test_waitlisted_users_get_seats_in_queue_order() -> None:
     assert world.state.waitlist.by_id["w2"].status == "promoted"
     assert waitlist.position_of(world.state, world.state.waitlist.by_id["w3"]) == 1
     world.cancel("b-w1", user="ann")
+    assert world.state.waitlist.by_id["w3"].status == "waiting", "Bob has a desk from the waitlist"
+    world.cancel("b-w2", user="bob")
     assert world.state.waitlist.by_id["w3"].status == "promoted"
     rested(world)
 
@@ -462,7 +469,10 @@ def _in_order(world: World, line: list[WaitlistEntry], start: int, end: int, sea
     exact = [
         world.state.waitlist.by_id[each.id].status
         for each in line
-        if (each.want.start_cell, each.end_cell) == (start, end) and each.want.seat_id in ("", seat)
+        if (each.want.start_cell, each.end_cell) == (start, end)
+        and each.want.seat_id in ("", seat)
+        and each.id in world.state.waitlist.by_id
+        and not has_promoted_seat(world.state, each)
     ]
     assert exact == sorted(exact), "promoted before waiting"
 
@@ -509,6 +519,8 @@ def _nobody_waits_for_what_is_free(world: World, most: int = 0) -> None:
     }
     for waiter in world.state.waitlist.by_id.values():
         if waiter.status != "waiting" or waiter.begins_ms <= world.state.now_ms:
+            continue
+        if has_promoted_seat(world.state, waiter):
             continue
         if most and len(world.state.bookings.upcoming_of(waiter.user_id, world.state.now_ms)) >= most:
             continue

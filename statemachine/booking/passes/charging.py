@@ -300,4 +300,9 @@ def note_affected(tables: Tables, booking: Booking, at_ms: int) -> None:
 def note_promoted(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """Flag a waitlist promotion that came too close to the cancellation cutoff, so that its user can still cancel it for free."""
     if tables.version >= gates.PASS_SETTLEMENT and cutoff.is_late_promotion(tables, booking, context.now_ms):
-        tables.passes.put_payment(replace(bills.payment_of(tables, booking), unseen=True))
+        note_unseen(tables, booking)
+
+
+def note_unseen(tables: Tables, booking: Booking) -> None:
+    """Flag a booking that its user may not have seen, so that its no-show or early cancellation costs nothing."""
+    tables.passes.put_payment(replace(bills.payment_of(tables, booking), unseen=True))

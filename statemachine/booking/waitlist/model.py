@@ -33,6 +33,20 @@ class WaitlistEntry(Record, frozen=True, tag="waiter"):
     # A hash of the space's slots, set when an any-seat entry is promoted to a booking that needs approval (`requeue.py`).
     slots_digest: bytes = b""
     declined_seats: tuple[str, ...] = ()
+    # Set once the entry has outlasted its start: the check-in deadline that it awaits (`late.py`).
+    waits_until_ms: int = 0
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the requested time has begun, so that `want` has only the later slots."""
+        return self.waits_until_ms > 0
+
+    @property
+    def due_ms(self) -> int:
+        """The time at which the entry expires, unless it can wait for a no-show."""
+        if self.is_late and self.status == "waiting":
+            return min(self.begins_ms, self.waits_until_ms)
+        return self.begins_ms
 
     @property
     def end_cell(self) -> int:
@@ -41,7 +55,7 @@ class WaitlistEntry(Record, frozen=True, tag="waiter"):
 
     @property
     def begins_ms(self) -> int:
-        """The start of the requested time, at which the entry expires."""
+        """The start of the requested time."""
         return self.want.start_cell * CELL_MS
 
     @property
@@ -118,8 +132,8 @@ class WaiterPromoted(Record, frozen=True, tag="waiter-promoted"):
 
 
 class WaitingEnded(Record, frozen=True, tag="waiting-ended"):
-    """A waitlist entry ended. The event type gives the reason: the user `left`, the entry `expired` at its start, or the user
-    `booked` the seat.
+    """A waitlist entry ended. The event type gives the reason: the user `left`, the entry `expired`, or the user `booked` the
+    seat or got another for that time.
     """
 
     waiter: WaitlistEntry

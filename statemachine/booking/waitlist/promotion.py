@@ -15,9 +15,9 @@ from deskraft.statemachine import gates
 from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.model import BookingChange, BookSeat
 from deskraft.statemachine.booking.bookings.placement import claim, confirm, missing_place
-from deskraft.statemachine.booking.passes.charging import note_promoted, payer_for
+from deskraft.statemachine.booking.passes.charging import note_promoted, note_unseen, payer_for
 from deskraft.statemachine.booking.passes.prices import cheapest_first
-from deskraft.statemachine.booking.waitlist import requeue
+from deskraft.statemachine.booking.waitlist import late, one_seat, requeue
 from deskraft.statemachine.booking.waitlist.model import Postponed, WaiterPromoted, WaitlistEntry
 from deskraft.statemachine.context import Verdict
 from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
@@ -129,13 +129,19 @@ def _verdict(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, liste
         context.work += VERDICT_WORK + len(want.grid.windows) // 4
         request = decision.Request(waiter.user_id, with_seat(want, listed_seat_id), any_seat=True)
         violation = decision.decide(tables, context, request)
-        if violation is None or violation[1] is not None:
+        if (violation is None or violation[1] is not None) and _may_promote(tables, context, waiter):
             closed = policies.closed_zones(tables, waiter.user_id, want.space_id)
             verdict = Verdict(True, closed, None if violation is None else violation[1])
         else:
             verdict = Verdict(False, {}, None)
         user_verdicts[waiter.id] = verdict
     return verdict
+
+
+def _may_promote(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
+    if waiter.is_late and not late.has_deadline(tables, waiter.want.space_id):
+        return False  # Without a release, a late promotion that its user never saw would be charged.
+    return tables.version < gates.ONE_PROMOTION_AT_A_TIME or not one_seat.is_seated(tables, context, waiter)
 
 
 def _postpone(tables: Tables, waiter: WaitlistEntry, due_ms: int) -> None:
@@ -157,11 +163,16 @@ def _book(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, want: Bo
             booking.id, "promoted", context.now_ms, waiter.user_id, reason, *place, booking.revision
         )
     )
-    if waiter.index != context.index:  # A user who joined in this log entry sees the booking in the response.
+    if waiter.is_late:
+        late.expect_check_in(tables, booking)
+        note_unseen(tables, booking)
+    elif (
+        waiter.index != context.index
+    ):  # A user who joined in this log entry sees the booking in the response.
         note_promoted(tables, context, booking)
     promoted = WaitlistEntry(
         waiter.id, waiter.user_id, want, "promoted", waiter.created_at_ms, *waiter.place_in_line, context.revision, waiter.attributes,
-        waiter.conditions, declined_seats=waiter.declined_seats,
+        waiter.conditions, declined_seats=waiter.declined_seats, waits_until_ms=waiter.waits_until_ms,
     )  # fmt: skip
     if (
         booking.status == "requested"
@@ -171,3 +182,5 @@ def _book(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, want: Bo
         promoted = replace(promoted, slots_digest=requeue.slots_digest(tables, context, want.space_id))
     tables.waitlist.put(promoted)
     context.record(WaiterPromoted(promoted, booking, context.now_ms))
+    if tables.version >= gates.ONE_PROMOTION_AT_A_TIME and booking.status == "confirmed":
+        one_seat.end_alternatives(tables, context, booking)

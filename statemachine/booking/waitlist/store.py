@@ -51,14 +51,20 @@ class WaitlistStore:
         self.by_id[waiter.id] = waiter
         if waiter.slots_digest:
             self.provisional.setdefault(waiter.want.space_id, set()).add(waiter.id)
+        self._timers.set(WAITER_DUE + waiter.id, waiter.due_ms)
         if before is None:
             self.by_user.setdefault(waiter.user_id, {})[waiter.id] = None
-            self._timers.set(WAITER_DUE + waiter.id, waiter.begins_ms)
             if waiter.status == "waiting":
                 self._enqueue(waiter)
         elif waiter.status != before.status:
             self._dequeue(before)
             self.drop_postponed(waiter.id)
+
+    def shorten(self, waiter: WaitlistEntry) -> None:
+        """Replace a waiting entry by the same entry with a later start."""
+        self._dequeue(self.by_id[waiter.id])
+        self._enqueue(waiter)
+        self.put(waiter)
 
     def drop(self, waiter: WaitlistEntry) -> None:
         """Remove a waitlist entry."""

@@ -29,6 +29,7 @@ DATED = [
     ("post", FIXED_DESKS + "/{assignment_id}/release", None),
     ("post", FIXED_DESKS + "/{assignment_id}/reclaim", None),
     ("patch", FIXED_DESKS + "/{assignment_id}", None),
+    ("post", "/api/v1/admin/users/{user_id}/last-day", None),
 ]
 
 
@@ -54,14 +55,14 @@ async def test_dated_examples_succeed_however_long_the_node_has_run(node, days):
     admin = await node.admin()
     ada = await node.user("ada")
     ada_id = (await (await node.get("/api/v1/me", ada)).json())["id"]
-    ids = {"space_id": "hq"}
+    ids = {"space_id": "hq", "user_id": ada_id}
     for method, path, supplies in DATED:
         body = examples[method, path]
         if "user_id" in body:
             body["user_id"] = ada_id
         token = ada if path == "/api/v1/waitlist" else admin
         answer = await getattr(node, method)(path.format(**ids), body, token)
-        assert answer.status in (200, 201), (path, await answer.text())
+        assert answer.status in (200, 201, 204), (path, await answer.text())
         if supplies:
             ids[supplies] = (await answer.json())["id"]
 

@@ -151,6 +151,12 @@ class Cluster:
             for row in rows
         ]
 
+    def waited_place(self, waiter_id):
+        """Return the seat and time that a waitlist entry still waits for."""
+        row = self.state.waitlist.by_id[waiter_id]
+        want = row.want
+        return Place(want.space_id, want.seat_id, want.start_cell * CELL_MINUTES, row.end_cell * CELL_MINUTES)
+
     def waitlist(self):
         """Map each waitlist entry's id to its status and the id of the booking that promotion creates."""
         return {row.id: (row.status, row.want.booking_id) for row in self.state.waitlist.by_id.values()}

@@ -139,6 +139,8 @@ class Model:
     began: dict[str, int] = field(default_factory=dict)
     # Ids of bookings that the waitlist created at short notice and that the owner has not yet checked in to or changed.
     unseen: set[str] = field(default_factory=set)
+    # The bookings that a waitlist entry got after its start, in a space with a check-in deadline.
+    promoted_late: set[str] = field(default_factory=set)
 
     def lost(self, place):
         """Return the five-minute steps of `place` that are unusable because the space is closed or the seat is out of service or retired."""

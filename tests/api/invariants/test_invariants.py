@@ -93,3 +93,14 @@ def test_refusal_below_the_limit_on_waitlist_entries_is_detected(monkeypatch):
 @pytest.mark.timeout(3600)
 def test_many_random_api_call_sequences_preserve_booking_invariants():
     search_until_reached(seed_of_run(), (*SITUATIONS, *RARE_SITUATIONS), least=30, most=120, features=(Undo,))
+
+
+@pytest.mark.parametrize("grace", [15, 60, 120])
+def test_model_accepts_a_late_promotion_and_its_no_show(grace):
+    with scripted() as office:
+        office.set_grace("office", grace)
+        office.take("bob", "A1", 10, 14)
+        office.wait("ann", "ann", office.place("A1", 10, 14))
+        office.go_to(office.at(15))
+        assert office.reached["promoted late"] == 1
+        assert [each.status for each in office.model.bookings.values()] == ["released", "released"]

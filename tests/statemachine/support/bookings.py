@@ -134,3 +134,17 @@ def import_item(
 def import_result(outcome: Outcome) -> Imported:
     assert isinstance(outcome.result, Imported), outcome
     return outcome.result
+
+
+def has_promoted_seat(state, waiter: WaitlistEntry) -> bool:
+    """Return whether another waitlist entry has given the entry's user a seat of that kind during its time."""
+    want, is_room = waiter.want, state.spaces.is_room
+    return any(
+        booking.status in ("confirmed", "requested")
+        and booking.id != want.booking_id
+        and booking.start_cell < waiter.end_cell
+        and want.start_cell < booking.end_cell
+        and is_room(booking.space_id, booking.seat_id) == is_room(want.space_id, want.seat_id)
+        and any(step.kind == "promoted" for step in state.bookings.history_of(booking))
+        for booking in map(state.bookings.by_id.get, state.bookings.by_user.get(waiter.user_id, ()))
+    )

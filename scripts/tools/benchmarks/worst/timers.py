@@ -51,6 +51,16 @@ def _waits_end(office: Office) -> None:
         office.state.timers.set(kinds.WAITER_DUE + waiter.id, office.now_ms)
 
 
+@timer(kinds.WAITER_DUE, "waits outlast their start")
+def _waits_go_on(office: Office) -> None:
+    """Without a pending check-in, each entry for any seat scans all seats."""
+    office.prepare(SetCheckIn(SPACE, 15))
+    for waiter in office.waiters[: limits.MAX_WAITING_PER_DAY]:
+        office.state.waitlist.drop(waiter)
+        want = replace(waiter.want, seat_id="")
+        office.state.waitlist.put(replace(waiter, want=want, waits_until_ms=office.now_ms))
+
+
 @timer(kinds.POSTPONED_DUE, "postponed waiters")
 def _postponed(office: Office) -> None:
     for waiter in office.waiters[: limits.MAX_WAITING_PER_DAY]:

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged, SetDeputies, ShowTo
 from deskraft.statemachine.accounts.groups.model import GroupsChanged
 from deskraft.statemachine.accounts.sessions.model import SessionEnded
@@ -77,11 +79,16 @@ def complaints(acts: list[Act], state: State, bookings: Container[str], *, defer
     """Return a message for each violated guarantee, based on the event feed and the outcomes of the actions."""
     events = [(row[:2], row[2]) for row in state.feed.after((0, 0), len(state.feed))]
     replay = Replay(acts, defers=defers, handed_over=originals(acts, state))
+    replay.version = state.version - sum(_raises_version(event) for _, event in events)
     for place, event in events:
         replay.see(place, event)
     replay.end(state)
     late = deadline_complaints(event for place, event in events if place not in replay.marked_no_shows)
     return [*replay.found, *late, *_kept(acts, state, bookings), *_sessions(acts, events)]
+
+
+def _raises_version(event: Event) -> bool:
+    return isinstance(event, ActNoted) and event.what == "version-raised"
 
 
 class _Cancellation(NamedTuple):
@@ -99,6 +106,8 @@ class Replay:
 
     def __init__(self, acts: list[Act], *, defers: bool = False, handed_over: Container[str] = ()) -> None:
         self.found: list[str] = []
+        self.version = 1  # The rules version at the event that is being checked.
+        self._promoted_ids: set[str] = set()
         # These bookings keep their originals' time, even if it is unavailable.
         self._handed_over = handed_over
         self._defers = defers  # If true, the waitlist only has to be served by the end of the run.
@@ -163,6 +172,7 @@ class Replay:
         if place[0] != self._index and not self._defers:
             self._nobody_waits_in_vain((self._index, 0))
             self._index = place[0]
+        self.version += _raises_version(event)
         if event.at_ms > self._now_ms:
             self._now_ms = event.at_ms
             over = [each.id for each in self._live.values() if each.end_cell * CELL_MS <= event.at_ms]
@@ -543,6 +553,9 @@ class Replay:
 
     def _promoted(self, place: EventPosition, waiter: WaitlistEntry, booking: Booking) -> None:
         self._live.pop(booking.id)  # Check against the state just before this promotion's booking.
+        if self._has_promoted_seat(waiter.user_id, (booking.start_cell, booking.end_cell)):
+            self._complain(place, f"{waiter.id} got a second seat from the waitlist")
+        self._promoted_ids.add(booking.id)
         if waiter.conditions and booking.seat_id not in self._large:
             self._complain(place, f"{waiter.id} got a seat that is not as it was wished")
         for other in self._line.values():
@@ -554,10 +567,20 @@ class Replay:
                 and other.conditions == waiter.conditions
                 and not (other.declined_seats and booking.status == "requested")
                 and self._may_have(other.user_id, _wish(other)[1:])
+                and not self._has_promoted_seat(other.user_id, _wish(other)[1:])
                 and self._may_sit(other.user_id, booking.seat_id)
             ):
                 self._complain(place, f"{waiter.id} was served before {other.id}")
         self._live[booking.id] = booking
+
+    def _has_promoted_seat(self, user_id: str, time: Range) -> bool:
+        """Return whether an earlier promotion keeps the user from another one during this time."""
+        return self.version >= gates.ONE_PROMOTION_AT_A_TIME and any(
+            booking.user_id == user_id != ERASED
+            and booking.id in self._promoted_ids
+            and _meets(booking, [time])
+            for booking in self._live.values()
+        )
 
     def _hindered(self, seat_id: str) -> list[Range]:
         """Return the time ranges in which the seat is unavailable because of a closure, an outage or retirement."""
@@ -574,6 +597,8 @@ class Replay:
             if not seat_id or waiter.user_id == ERASED or start * CELL_MS <= self._now_ms:
                 continue
             if not self._may_have(waiter.user_id, (start, end)) or not self._may_sit(waiter.user_id, seat_id):
+                continue
+            if self._has_promoted_seat(waiter.user_id, (start, end)):
                 continue
             taken = [time for _, time in self._taken(seat_id)]
             if not any(low < end and start < high for low, high in (*self._hindered(seat_id), *taken)):

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
+from deskraft.statemachine import gates
 from tests.api.invariants import manual
 from tests.api.invariants.machine import (
     Cause,
@@ -38,6 +39,7 @@ class Wait:
     request_id: str = ""
     # Seats for which staff declined this entry's promotion.
     declined: list[str] = field(default_factory=list)
+    is_late: bool = False  # The entry has outlasted its start, and `place` has only the later slots.
 
     def takes(self, place):
         return (
@@ -51,6 +53,7 @@ class Waitlist(Machine):
     def prepare(self):
         super().prepare()
         self.waits = {}
+        self.promoted_ids = set()
         self.is_joining = False
 
     def wait(self, actor, owner, place):
@@ -88,7 +91,28 @@ class Waitlist(Machine):
             place for each in self.model.current() if each.owner == owner for place in self.model.held(each)
         ]
 
+    def _is_seated(self, wait):
+        """Return whether the owner has a seat from the waitlist at that time or, for a late entry, any seat."""
+        is_room = wait.place.seat in wait.rooms
+        return self.cluster.state.version >= gates.ONE_PROMOTION_AT_A_TIME and any(
+            each.owner == wait.owner
+            and each.place.overlaps(wait.place)
+            and self.model.is_room(each.place) == is_room
+            and (wait.is_late or each.id in self.promoted_ids)
+            for each in self.model.current()
+        )
+
+    def _is_alternative(self, wait, booking):
+        return (
+            self.cluster.state.version >= gates.ONE_PROMOTION_AT_A_TIME
+            and booking.status == "confirmed"
+            and booking.place.covers(wait.place)
+            and self.model.is_room(booking.place) == (wait.place.seat in wait.rooms)
+        )
+
     def _seats_for(self, wait):
+        if self._is_seated(wait):
+            return []
         space = self.model.spaces[wait.place.space]
         seats = (
             [wait.place.seat]
@@ -107,20 +131,26 @@ class Waitlist(Machine):
     def check_change(self, change):
         super().check_change(change)
         new = change.new
-        promoted = self._promoted_entry(new) if change.old is None and not change.cause.actor else None
-        if change.old is None and not change.cause.actor and not self.is_joining:
+        is_promotion = change.old is None and not change.cause.actor
+        promoted = self._promoted_entry(new) if is_promotion else None
+        if is_promotion and not self.is_joining:
             minutes = self.model.policy(new.owner, new.place.space, new.place.seat).get(
                 "cancel_cutoff_minutes", 0
             )
-            if self.model.now > new.place.start - minutes - PROMOTION_NOTICE:
+            if (
+                new.id in self.model.promoted_late
+                or self.model.now > new.place.start - minutes - PROMOTION_NOTICE
+            ):
                 self.model.unseen.add(new.id)
         for name, wait in list(self.waits.items()):
             if name == promoted and new.status == "requested" and not wait.place.seat:
                 wait.request_id = new.id
             elif wait.request_id == new.id and new.status != "requested":
                 self._request_decided(name, wait, new)
-            elif not wait.request_id and change.places and wait.owner == new.owner and wait.takes(new.place):
-                del self.waits[name]
+            elif not wait.request_id and change.places and wait.owner == new.owner:
+                is_served = wait.takes(new.place) or (is_promotion and self._is_alternative(wait, new))
+                if is_served:
+                    del self.waits[name]
 
     def _request_decided(self, name, wait, booking):
         others = [each for each in self.model.current() if each.owner == wait.owner and each.id != booking.id]
@@ -136,6 +166,11 @@ class Waitlist(Machine):
 
     def _promoted_entry(self, booking):
         entries = self.cluster.waitlist()
+        self.promoted_ids.add(booking.id)
+        for wait in self.waits.values():
+            is_rest = wait.place.start < booking.place.start and wait.place.end == booking.place.end
+            if wait.owner == booking.owner and is_rest and self._may_wait_on(wait):
+                wait.place, wait.is_late = replace(wait.place, start=booking.place.start), True
         fitting = [
             name
             for name, wait in self.waits.items()
@@ -143,12 +178,17 @@ class Waitlist(Machine):
         ]
         self.require(fitting, Invariant.MANUAL, "booked-by-itself", booking)
         self.reach("promoted")
+        if all(self.waits[name].is_late for name in fitting):
+            self.reach("promoted late")
+            self.model.promoted_late.add(booking.id)
         return next((name for name in fitting if entries.get(name) == ("promoted", booking.id)), None)
 
     def check_settled(self):
         super().check_settled()
-        self.stop_waiting(lambda wait: wait.place.start <= self.model.now)
         entries = self.cluster.waitlist()
+        for name, wait in list(self.waits.items()):
+            if wait.place.start <= self.model.now or (wait.is_late and not wait.request_id):
+                self._follow_late_entry(name, wait, is_waiting=entries.get(name, ("",))[0] == "waiting")
         for name, wait in list(self.waits.items()):
             if wait.request_id:
                 continue
@@ -163,8 +203,25 @@ class Waitlist(Machine):
                     "place-lost-by-decline" if wait.declined else "place-lost",
                     wait,
                 )
-            else:
+            elif not wait.is_late:
                 self.require(not self._seats_for(wait), Invariant.WAITLIST, "seat-stays-free", wait)
+
+    def _may_wait_on(self, wait):
+        return (
+            wait.place.start <= self.model.now
+            and self.cluster.state.version >= gates.WAITLIST_AWAITS_NO_SHOWS
+        )
+
+    def _follow_late_entry(self, name, wait, *, is_waiting):
+        """Check that an entry whose time has begun has ended, or waits only for its slots that have not begun."""
+        if not is_waiting:
+            del self.waits[name]
+            return
+        rest = self.cluster.waited_place(name)
+        is_rest = rest.start > self.model.now and rest == replace(wait.place, start=rest.start)
+        may_wait = wait.is_late or (self._may_wait_on(wait) and self.model.spaces[rest.space].grace)
+        self.require(is_rest and may_wait, Invariant.WAITLIST, "waits-after-its-start", wait)
+        wait.place, wait.is_late = rest, True
 
     @precondition(has_bookings)
     @rule(owner=members, role=roles, pick=picks, any_seat=st.booleans())
