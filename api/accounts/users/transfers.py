@@ -7,24 +7,19 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
+from deskraft.api.accounts.users.holdings import holdings_view
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.api.core.views.serializers import group_names
 from deskraft.api.spaces.spaces.admin import DRY_RUN
 from deskraft.statemachine.accounts.transfers import rules
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
-from deskraft.statemachine.accounts.users.model import User
-from deskraft.statemachine.booking.passes.model import AccountKey
-from deskraft.statemachine.booking.passes.units import UNITS, in_units
 from deskraft.statemachine.limits import MAX_ADDRESS_CHARS, MAX_SERIES_BOOKINGS
-from deskraft.statemachine.state import State
 from deskraft.wire.accounts import HoldingsView
 
 
@@ -83,51 +78,7 @@ async def transfer(context: RequestContext, body: HoldingsBody) -> web.Response:
     if context.query.get("dry_run") != "true":
         new_ids = tuple(sorted(uuid7(replica.now_ms()) for _ in range(2 * MAX_SERIES_BOOKINGS)))
         await submit(context, TransferHoldings(user_id, receiver.id, body.meetings_only, new_ids), body)
-    view = await _holdings(
+    view = await holdings_view(
         replica.state, user_id, receiver, replica.now_ms(), meetings_only=body.meetings_only
     )
     return json_response(view, context.index)
-
-
-async def _holdings(
-    state: State, user_id: str, receiver: User, now_ms: int, *, meetings_only: bool
-) -> HoldingsView:
-    movable = 0
-    staying = 0
-    series_ids: set[str] = set()
-    async for booking_id in paced(list(state.bookings.upcoming_of(user_id, state.now_ms))):
-        booking = state.bookings.by_id.get(booking_id)
-        if booking is None or not rules.is_concerned(state, booking, meetings_only=meetings_only):
-            continue
-        if not rules.can_move(state, booking, now_ms):
-            staying += 1
-            continue
-        movable += 1
-        if (series := state.bookings.series_of(booking)) is not None:
-            series_ids.add(series.id)
-    if meetings_only:
-        return HoldingsView(
-            to=receiver.login,
-            bookings=movable,
-            series=len(series_ids),
-            staying=staying,
-            fixed_desks=0,
-            day_passes=0,
-            room_hours=0,
-            groups=[],
-        )
-    keys = [AccountKey(user_id, group_id="", unit=unit) for unit in UNITS]
-    accounts = {key.unit: state.passes.accounts.get(key) for key in keys}
-    balances = {unit: in_units(unit, account.balance if account else 0) for unit, account in accounts.items()}
-    return HoldingsView(
-        to=receiver.login,
-        bookings=movable,
-        series=len(series_ids),
-        staying=staying,
-        fixed_desks=len(rules.current_desks(state, user_id, now_ms)),
-        day_passes=balances["day"],
-        room_hours=balances["room_hour"],
-        groups=group_names(state, state.accounts.groups_of(user_id)),
-        desk_hours=balances["desk_hour"],
-        monthly_plans=sum(1 for account in accounts.values() if account and account.plan),
-    )

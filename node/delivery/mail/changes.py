@@ -30,6 +30,7 @@ _SENTENCES: dict[Language, dict[str, str]] = {
         "restored": "{now} is part of the series again.",
         "dropped": "Other dates of the series are cancelled.",
         "time-zone": "The rules of the time zone have changed. The local time stays the same, and this email updates your calendar.",
+        "handed-over": "Those dates have a new organiser, who invites you again.",
         "ends": "The series now ends on {now}.",
     },
     "ru": {
@@ -46,6 +47,7 @@ _SENTENCES: dict[Language, dict[str, str]] = {
         "restored": "Отменённая дата снова в серии: {now}.",
         "dropped": "Некоторые другие даты серии отменены.",
         "time-zone": "Правила часового пояса изменились. Местное время осталось прежним, а это письмо обновит ваш календарь.",
+        "handed-over": "У этих дат новый организатор, от него придёт приглашение.",
         "ends": "Теперь последняя дата серии — {now}.",
     },
 }

@@ -63,6 +63,7 @@ class _Words(NamedTuple):
     openings: dict[Notice, str]
     series_openings: dict[Notice, str]
     restored: str
+    handed_over: tuple[str, str]  # The subject line and the opening sentence.
     date_cancelled: str
     series_gone: str
     you_declined: str
@@ -97,6 +98,10 @@ _WORDS: dict[Language, _Words] = {
             "cancelled": "Your recurring meeting is cancelled on these dates.",
         },
         restored="The cancellation is undone, and the meeting takes place.",
+        handed_over=(
+            "New organiser: {what}",
+            "This meeting has a new organiser, and takes place as planned. The next email replaces its entry in your calendar.",
+        ),
         date_cancelled="One date of your recurring meeting is cancelled.",
         series_gone="This recurring meeting is cancelled on all its dates.",
         you_declined="You declined the invitation, and the organiser can see that.",
@@ -131,6 +136,10 @@ _WORDS: dict[Language, _Words] = {
             "cancelled": "В эти дни повторяющаяся встреча отменена.",
         },
         restored="Отмена снята: встреча состоится.",
+        handed_over=(
+            "Новый организатор: {what}",
+            "У встречи новый организатор, и она состоится, как намечено. Следующее письмо заменит её в вашем календаре.",
+        ),
         date_cancelled="Одна из дат повторяющейся встречи отменена.",
         series_gone="Все даты этой повторяющейся встречи отменены.",
         you_declined="Вы отказались от приглашения, и организатор это видит.",
@@ -188,6 +197,9 @@ def meeting_email(
     if not is_cancelled:
         facts += _cancelled_row(state, reader, due, attended)
     notice, opening = _opening(due, dates, attended, state, reader)
+    subject = texts.subjects[notice]
+    if is_cancelled and due.changes is not None and "handed-over" in due.changes.kinds:
+        subject, opening = texts.handed_over
     coming = dates
     if is_cancelled:
         coming = [date for date in attended if date.end_cell * CELL_MS > now_ms]
@@ -200,7 +212,7 @@ def meeting_email(
         remarks.append(texts.how_to_decline)
     email = MailContent(
         reader.language,
-        texts.subjects[notice].format(what=summary),
+        subject.format(what=summary),
         opening,
         facts,
         remarks=tuple(remarks),

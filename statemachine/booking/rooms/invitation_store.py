@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import islice
+
 from deskraft.statemachine.booking.rooms.model import PendingInvitation
 from deskraft.statemachine.store.timers import INVITATION_DUE, Timers
 
@@ -17,6 +19,10 @@ class InvitationStore:
         """Add or replace a pending invitation, and set its timer."""
         self.pending[pending.key] = pending
         self._timers.set(INVITATION_DUE + pending.key, pending.due_ms)
+
+    def newest(self, count: int) -> list[PendingInvitation]:
+        """Return the invitations that were added last."""
+        return list(islice(reversed(self.pending.values()), count))
 
     def drop(self, key: str) -> None:
         """Delete a pending invitation, if it exists, and cancel its timer."""

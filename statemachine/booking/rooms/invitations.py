@@ -24,6 +24,7 @@ from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking
 from deskraft.statemachine.booking.rooms.model import (
+    HANDED_OVER,
     Alert,
     Attendee,
     ChangeKind,
@@ -148,6 +149,8 @@ def queue(
         due_ms=context.now_ms,
         changes=_merged(pending.changes, changes) if tables.version >= gates.CHANGES_NAMED else None,
     )
+    if changes == HANDED_OVER:  # Due before the new organiser's invitation.
+        merged = replace(merged, counter="", due_ms=booking.cancelled_at_ms - 1)
     tables.invitations.put(merged)
 
 
@@ -290,9 +293,8 @@ def send(tables: Tables, context: ApplyContext, key: str) -> None:
     ):
         tables.invitations.drop(key)
         return
-    if (
-        booking.user_id == ERASED
-    ):  # These final emails cannot wait, because the guests' addresses are deleted soon.
+    # An erased organiser's final emails cannot wait, because the guests' addresses are deleted soon.
+    if booking.user_id == ERASED or not (pending.counter or pending.alert):
         due_ms = now_ms
     elif tables.version >= gates.ONE_EMAIL_PER_CAUSE and tables.pending_changes.running():
         due_ms = now_ms + CHANGE_WAIT_MS

@@ -81,6 +81,14 @@ class MeetingStore:
         self.by_booking[booking.id] = replace(self.by_booking[booking.id], renamed=True)
         self.note_change(booking)
 
+    def note_hand_over(self, booking_id: str) -> Meeting:
+        """Mark a cancelled meeting as handed over, make its timer due before all emails, and return the meeting."""
+        meeting = self.by_booking[booking_id] = replace(
+            self.by_booking[booking_id], handed_over=True, changed_ms=1
+        )
+        self._set_timer(meeting)
+        return meeting
+
     def note_change(self, booking: Booking) -> None:
         """Record that a meeting's booking has changed, and make the meeting's timer due immediately.
 

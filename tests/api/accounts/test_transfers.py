@@ -2,9 +2,14 @@
 
 import pytest
 
+from deskraft.node.delivery.localization import reader_of
+from deskraft.node.delivery.mail.meetings import meeting_email
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.accounts.users.model import SetBlocked
+from deskraft.statemachine.booking.bookings.model import SeatBooked
 from deskraft.statemachine.booking.passes.model import AccountKey
+from deskraft.statemachine.booking.rooms.model import InvitationDue
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import expect_problem
@@ -12,9 +17,9 @@ from tests.api.support.accounts import register_with_trusted_address
 from tests.api.support.imports import import_table
 from tests.api.support.invitations import import_people, people_by_login
 from tests.api.support.responses import post_ok
-from tests.api.support.rooms import RoomOffice
-from tests.statemachine.support.meetings import due_invitations, weekly_meeting
-from tests.statemachine.support.worlds import send_ok
+from tests.api.support.rooms import RoomOffice, book_meeting, fire_timers
+from tests.statemachine.support.meetings import BOB, VERA, MeetingOffice, due_invitations, weekly_meeting
+from tests.statemachine.support.worlds import drain, send_ok
 
 USERS = "/api/v1/admin/users"
 
@@ -117,3 +122,79 @@ async def test_prepaid_booking_stays_prepaid(office):
     await office.post(f"{USERS}/{office.alice_id}/transfer", {"to": "bob"})
     assert node.replica.state.bookings.upcoming_of(office.bob_id, node.replica.now_ms())
     assert node.replica.state.passes.accounts[AccountKey(office.bob_id, "", "day")].balance == 2
+
+
+@pytest.mark.parametrize(("version", "ends_invited"), [(10, False), (11, True)])
+@pytest.mark.parametrize("meetings", [1, 8])
+def test_attendees_last_notice_is_the_new_invitation_from_rules_version_11(version, ends_invited, meetings):
+    world = MeetingOffice(version)
+    send_ok(world, SetNotifications("bob@example.org", "en", (), 0), "bob")
+    send_ok(world, ConfirmAddress("bob@example.org"), "bob")
+    for _ in range(meetings):
+        assert world.meet("ann", (BOB, VERA)).ok
+        world.now_ms += 10 * 60_000
+        drain(world)
+    since = world.state.feed.last
+    send_ok(world, TransferHoldings("ann", "eve", True, tuple(f"copy{n}" for n in range(40))), "root")
+    drain(world)
+    events = [event for _, _, event in world.state.feed.after(since, 1_000)]
+    for user_id in ("bob", ""):
+        emails = [
+            each.notice for each in events if isinstance(each, InvitationDue) and each.user_id == user_id
+        ]
+        assert (emails[-1] == "invited") == ends_invited
+        if ends_invited:
+            assert (emails.count("invited"), emails[0]) == (meetings, "cancelled")
+            assert emails == sorted(emails)
+    assert differences(world.state) == []
+
+
+async def test_email_that_withdraws_the_old_entry_does_not_call_the_meeting_cancelled(node):
+    office = await RoomOffice().open(node)
+    await book_meeting(office)
+    await fire_timers(office)
+    state, since = node.replica.state, node.replica.state.feed.last
+    body = {"to": "admin", "meetings_only": True}
+    await post_ok(node, f"{USERS}/{office.alice_id}/transfer", body, office.admin)
+    await fire_timers(office)
+    due = [event for _, _, event in state.feed.after(since, 100) if isinstance(event, InvitationDue)]
+    emails = [meeting_email(event, state, reader_of(state, "en", ""), state.now_ms) for event in due]
+    assert [email.subject.partition(":")[0] for email in emails] == ["New organiser", "Invitation"]
+    inbox = (await office.get("/api/v1/me/inbox", office.bob))["items"]
+    assert {item["data"]["notice"] for item in inbox} == {"invited"}
+
+
+def test_receiver_who_was_an_attendee_hears_of_the_own_booking_last():
+    world = MeetingOffice()
+    send_ok(world, SetNotifications("bob@example.org", "en", (), 0), "bob")
+    send_ok(world, ConfirmAddress("bob@example.org"), "bob")
+    assert world.meet("ann", (BOB,)).ok
+    drain(world)
+    since = world.state.feed.last
+    send_ok(world, TransferHoldings("ann", "bob", True, ("copy0", "copy1")), "root")
+    drain(world)
+    kinds = [type(event) for _, _, event in world.state.feed.after(since, 100)]
+    assert [kind for kind in kinds if kind in (InvitationDue, SeatBooked)] == [InvitationDue, SeatBooked]
+    assert differences(world.state) == []
+
+
+async def test_preview_says_what_stays_and_names_the_receivers_clashing_desks(node):
+    office = await RoomOffice().open(node)
+    await office.book()
+    await office.book("A2", day=2)
+    await office.book("A3", day=2, token=office.bob)
+    for user_id, seat_id in (office.alice_id, "D1"), (office.bob_id, "D2"):
+        body = {"user_id": user_id, "seat_id": seat_id, "from": "2026-12-07"}
+        assert (await node.post("/api/v1/spaces/berlin/assignments", body, office.admin)).ok
+    path = f"{USERS}/{office.alice_id}/transfer?dry_run=true"
+    view = await post_ok(node, path, {"to": "bob", "meetings_only": True}, office.admin)
+    assert (view["kept"]["desk_bookings"], view["kept"]["fixed_desks"], view["clashes"]) == (1, 1, [])
+    view = await post_ok(node, path, {"to": "bob"}, office.admin)
+    assert [(each["seat_id"], each["date"], each["is_fixed"]) for each in view["clashes"]] == [
+        ("A3", "2026-12-02", False),
+        ("D2", "2026-12-07", True),
+    ]
+
+    assert (await node.post(f"{USERS}/{office.bob_id}/last-day", {"last_day": "2026-12-01"}, office.admin)).ok
+    view = await post_ok(node, path, {"to": "bob"}, office.admin)
+    assert (view["bookings"], view["staying"]) == (1, 1)

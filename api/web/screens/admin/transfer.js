@@ -3,11 +3,14 @@
 import { el } from "../../lib/dom.js";
 import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
+import { spaceName } from "../../lib/spaces.js";
+import { dayName } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { check, field, form, t } from "./common.js";
 
 const COUNTS = [
   "bookings",
+  "desk_bookings",
   "series",
   "fixed_desks",
   "day_passes",
@@ -16,6 +19,20 @@ const COUNTS = [
   "monthly_plans",
   "groups",
 ];
+
+function countItems(holdings) {
+  const counts = { ...holdings, groups: holdings.groups.map((group) => group.name).join(", ") };
+  return COUNTS.filter((name) => counts[name]).map((name) =>
+    el("li", { text: `${t(`transfer.${name}`)}: ${counts[name]}` }),
+  );
+}
+
+const clashText = (login, { space_id: spaceId, label, date, is_fixed: isFixed }) =>
+  t(isFixed ? "transfer.clashFixed" : "transfer.clashBooked", {
+    login,
+    desk: `${spaceName(spaceId)} · ${label}`,
+    date: dayName(date),
+  });
 
 /** Ask who receives the user's holdings, show a preview, and hand them over. */
 export async function transfer(who) {
@@ -27,7 +44,7 @@ export async function transfer(who) {
     autofocus: true,
     value: who.duplicates?.[0] ?? "",
   });
-  const onlyMeetings = el("input", { type: "checkbox", checked: Boolean(who.blocked_at) });
+  const onlyMeetings = el("input", { type: "checkbox", checked: Boolean(who.blocked_at || who.last_day) });
   const send = (query = "") =>
     api.post(path + query, { to: to.value.trim(), meetings_only: onlyMeetings.checked });
   const preview = await form({
@@ -37,10 +54,7 @@ export async function transfer(who) {
     work: () => send("?dry_run=true"),
   });
   if (!preview) return;
-  const counts = { ...preview, groups: preview.groups.map((group) => group.name).join(", ") };
-  const items = COUNTS.filter((name) => counts[name]).map((name) =>
-    el("li", { text: `${t(`transfer.${name}`)}: ${counts[name]}` }),
-  );
+  const [items, kept] = [preview, preview.kept].map(countItems);
   const done = await form({
     title: `${nameOf(who)} (${who.login}) → ${preview.to}`,
     content: [
@@ -48,6 +62,10 @@ export async function transfer(who) {
       preview.bookings > 0 && el("p", { text: t("transfer.hint") }),
       preview.staying > 0 &&
         el("p", { class: "warn", text: t("transfer.staying", { number: preview.staying }) }),
+      ...preview.clashes.map((clash) => el("p", { class: "warn", text: clashText(preview.to, clash) })),
+      kept.length > 0 && el("p", { text: t("transfer.kept", { name: nameOf(who) }) }),
+      kept.length > 0 && el("ul", { data: { part: "kept" } }, kept),
+      preview.kept.fixed_desks > 0 && el("p", { class: "note", text: t("transfer.deskAlone") }),
     ],
     send: t("transfer.send"),
     danger: true,

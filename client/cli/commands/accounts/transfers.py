@@ -11,13 +11,12 @@ from deskraft.client.cli.people import find_user_id
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
-    from deskraft.wire.accounts import HoldingsView
+    from deskraft.wire.accounts import HoldingsView, KeptView
 
 
-def _describe(holdings: HoldingsView) -> str:
+def _counts(holdings: HoldingsView | KeptView, **first: int) -> str:
     counts = {
-        "bookings": holdings.bookings,
-        "series": holdings.series,
+        **{name.replace("_", " "): count for name, count in first.items()},
         "fixed desks": holdings.fixed_desks,
         "day passes": holdings.day_passes,
         "room hours": holdings.room_hours,
@@ -25,7 +24,22 @@ def _describe(holdings: HoldingsView) -> str:
         "monthly plans": holdings.monthly_plans,
         "groups": len(holdings.groups),
     }
-    return ", ".join(f"{name}: {count:g}" for name, count in counts.items() if count) or "nothing"
+    return ", ".join(f"{name}: {count:g}" for name, count in counts.items() if count)
+
+
+def _describe(holdings: HoldingsView) -> str:
+    return _counts(holdings, bookings=holdings.bookings, series=holdings.series) or "nothing"
+
+
+def _preview(who: str, holdings: HoldingsView) -> str:
+    lines = [f"To hand over from {who} to {holdings.to}: {_describe(holdings)}."]
+    if kept := _counts(holdings.kept, desk_bookings=holdings.kept.desk_bookings):
+        lines.append(f"Stays with {who}: {kept}.")
+    lines += [
+        f"{holdings.to} already has {clash.label} in {clash.space_id} on {clash.date}, and will hold both desks."
+        for clash in holdings.clashes
+    ]
+    return "\n".join(lines)
 
 
 @click.command()
@@ -51,7 +65,7 @@ def transfer(who: str, to: str, meetings_only: bool, dry_run: bool, yes: bool) -
         return user_id, await client.people.transfer(user_id, to, meetings_only=meetings_only, dry_run=True)
 
     user_id, holdings = context.run(preview, explain=hints.advise)
-    summary = f"To hand over from {who} to {holdings.to}: {_describe(holdings)}."
+    summary = _preview(who, holdings)
     if not dry_run:
         if not yes:
             click.confirm(f"{summary} Continue?", abort=True, err=True)
@@ -60,5 +74,8 @@ def transfer(who: str, to: str, meetings_only: bool, dry_run: bool, yes: bool) -
             explain=hints.advise,
         )
         summary = f"Handed over to {holdings.to}. Left to hand over: {_describe(holdings)}."
-    hint = f"Bookings that stay, because they have begun, await approval or have lost their seat: {holdings.staying}."
+    hint = (
+        "Bookings that stay, because they have begun, await approval, have lost their seat "
+        f"or lie after the receiver's last day: {holdings.staying}."
+    )
     context.show(holdings, summary, hint=hint if holdings.staying else "")
