@@ -50,7 +50,7 @@ from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view
 from deskraft.node.contacts import has_opted_out
 from deskraft.node.replica import Replica
-from deskraft.statemachine.accounts.addresses import has_joined, is_paused
+from deskraft.statemachine.accounts.addresses import has_joined, is_paused, shown_to_administrators
 from deskraft.statemachine.accounts.departures.desks import holds_desks
 from deskraft.statemachine.accounts.personal_invitations.rules import open_invitation
 from deskraft.statemachine.accounts.security_log.model import SecurityRecord
@@ -319,7 +319,7 @@ def profile_view(state: State, user: User) -> ProfileView:
         address_paused=is_paused(state, user.id),
         factors=len(factors_of(state, user.id)),
         limits=_limits_view(state, user.id),
-        email=state.notifications.imported_address(user.id) or None,
+        email=shown_to_administrators(state, user.id) or None,
         joined=has_joined(state, user.id),
         invitation=invitation_view,
         last_day=optional_date(state.departures.last_day_of(user.id)),

@@ -9,9 +9,11 @@ from importlib.resources import files
 
 from aiohttp import web
 
+from deskraft.api.auth.invoice_contacts import contact_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.routing.endpoint import choice
 from deskraft.api.core.spreadsheet import table_response
+from deskraft.api.core.views.serializers import group_names
 from deskraft.wire.people_report import SOLD_FIELDS, PeopleReportView, PersonUsageView, SaleView
 
 _LOCALES = files("deskraft.api") / "web" / "locales"
@@ -44,6 +46,9 @@ _HEADINGS = {
     },
     "flat_rates": ("admin.month.flatRateToday",),
     "fixed_desks": ("admin.month.fixedDesk",),
+    "employee_id": ("admin.column.employee_id",),
+    "email": ("admin.column.email",),
+    "groups": ("admin.column.groups",),
 }
 
 Texts = dict[str, str]
@@ -65,12 +70,19 @@ async def people_table(context: RequestContext, view: PeopleReportView) -> web.R
         remarks.append(texts.get("admin.month.incomplete", "charges may be incomplete"))
     if view.sales_incomplete:
         remarks.append(texts.get("admin.month.salesIncomplete", "sales may be incomplete"))
-    cells = (_cells(row, "; ".join(remarks), texts, has_sales=view.has_sales) for row in view.rows)
+    cells = (_cells(context, row, "; ".join(remarks), texts, has_sales=view.has_sales) for row in view.rows)
     return await table_response(context, f"people-{view.first_date}-{view.last_date}", headings, cells)
 
 
-def _cells(row: PersonUsageView, remark: str, texts: Texts, *, has_sales: bool) -> list[object]:
+def _cells(
+    context: RequestContext, row: PersonUsageView, remark: str, texts: Texts, *, has_sales: bool
+) -> list[object]:
+    state, user_id = context.services.replica.state, row.user.id if row.user else ""
+    employee_id, address = contact_of(state, context.identity(), user_id)
     words = {
+        "employee_id": employee_id,
+        "email": address,
+        "groups": _cell(group.name for group in group_names(state, state.accounts.groups_of(user_id))),
         "login": row.user and row.user.login,
         "kind": texts.get(f"admin.month.kind.{row.kind}", row.kind),
         "remark": remark,

@@ -12,6 +12,7 @@ from typing import Any
 from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
+from deskraft.api.auth.invoice_contacts import contact_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import first_instant, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.problems import ApiError
@@ -36,7 +37,7 @@ MAX_EXPORTED = 20_000  # Rows per export. Exporting this many takes a few tenths
 SCANNED_A_TURN = 2_000  # The number of users scanned before yielding to the event loop.
 
 COLUMNS: dict[str, tuple[str, ...]] = {
-    "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id", "display_name"),
+    "people": ("login", "role", "groups", "staff_of", "blocked", "created_at", "id", "display_name", "employee_id", "email"),
     "seats": (
         "space_id", "seat_id", "label", "zone", "attributes", "x", "y", "retired", "floor", "turn", "fields",
         "width", "height", "offset_x", "offset_y", "kind", "capacity",
@@ -71,6 +72,7 @@ ROUTES = Routes()
     step_up="node",
 )
 async def export(context: RequestContext, _: None) -> web.Response:
+    """The `employee_id` and `email` of people are empty for a token without the scope `admin:people`."""
     state, _user = await require_admin(context)
     what, space_id = context.query["what"], context.query.get("space_id")
     if space_id is not None and space_id not in state.spaces.by_id:
@@ -102,7 +104,14 @@ async def _people(context: RequestContext, state: State, _: list[Space]) -> Asyn
             )  # fmt: skip
             created_at = instant_of_ms(user.created_at_ms).isoformat()
             rights = user.role, ",".join(groups), ",".join(staff_of), _yes(blocked)
-            yield user.login, *rights, created_at, user.id, user.display_name
+            yield (
+                user.login,
+                *rights,
+                created_at,
+                user.id,
+                user.display_name,
+                *contact_of(state, context.identity(), user.id),
+            )
         position += len(ids)
         await asyncio.sleep(0)
 

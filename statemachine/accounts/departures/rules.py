@@ -12,7 +12,6 @@ pauses while a row of a staff list about the leaver waits for an answer.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import date
 
 from msgspec.structs import replace
 
@@ -67,8 +66,7 @@ def _move(
     if last_day:
         due_ms = max(dates.end_ms(tables, context, last_day), context.now_ms)
         position = context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms))
-        detail = date.fromordinal(last_day).isoformat()
-        audit.record(tables, context.index, position, actor_id, "last-day-set", user_id, detail)
+        audit.record(tables, context.index, position, actor_id, "last-day-set", user_id)
         tables.departures.put(Departure(user_id, last_day, by_list, "coming", due_ms))
     else:
         audit.record(tables, context.index, len(context.events), actor_id, "last-day-cleared", user_id)

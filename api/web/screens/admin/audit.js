@@ -25,7 +25,7 @@ const GROUPS = {
   cluster: /member|disk|leadership|snapshot|backup|peer-tls|signing-key|segment|upgrades/,
 };
 /** Matches actions whose `detail` is a readable name or reason. Other details are shown only in the raw record. */
-const READABLE = /^(space-deleted|group-|kiosk-removed|picture-|user-blocked|last-day-set)/;
+const READABLE = /^(space-deleted|group-|kiosk-removed|picture-|user-blocked)/;
 
 /** Format an audit subject ("space" or "space/seat") with names, falling back to IDs for deleted spaces and seats. */
 function placeText(subject) {
