@@ -15,6 +15,7 @@ from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.serializers import sends_mail
@@ -114,7 +115,7 @@ async def request_code(context: RequestContext, _: None) -> web.Response:
     address = _address_to_confirm(state, user.id)
     network = context.services.throttle.name_of_client(context.client.address)
     try:
-        return _respond(context, await submit(context, RequestCode(network), None))
+        return _respond(context, await submit(context, RequestCode(network), EmptyBody()))
     except ApiError as refusal:
         raise _with_end(context, refusal, address, network) from None
 

@@ -34,12 +34,20 @@ def pause_earlier_holders(
     """
     if tables.version < gates.ADDRESS_PAUSED or not claims.address:
         return
-    if identity is not None and addresses.address_key(claims.address) in identity.address_keys:
+    if identity is None:
+        for holder in addresses.holders_of(tables, claims.address):
+            if claims.provider_id in tables.sso.by_user.get(holder.id, ()):
+                addresses.pause(tables, context, holder.id, "provider")
+    elif addresses.address_key(claims.address) not in identity.address_keys:
+        pause_other_holders(tables, context, claims, identity.user_id)
+
+
+def pause_other_holders(tables: Tables, context: ApplyContext, claims: Claims, user_id: str) -> None:
+    """Pause the claimed address in every account but `user_id`, which is the account of the provider's subject."""
+    if tables.version < gates.ADDRESS_PAUSED or not claims.address:
         return
     for holder in addresses.holders_of(tables, claims.address):
-        has_other_subject = claims.provider_id in tables.sso.by_user.get(holder.id, ())
-        is_somebody_else = holder.id != identity.user_id if identity else has_other_subject
-        if is_somebody_else:
+        if holder.id != user_id:
             addresses.pause(tables, context, holder.id, "provider")
 
 

@@ -8,6 +8,7 @@ from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecrets, hash_of
 from deskraft.node.delivery.brand import Brand
 from deskraft.node.delivery.mail.accounts import Inviter, personal_invitation
+from deskraft.node.delivery.mail.address_confirmation import AddressCodes
 from deskraft.node.delivery.mail.layout import plain_of
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.statemachine.accounts.display_names.model import SetDisplayName
@@ -26,14 +27,15 @@ from deskraft.statemachine.accounts.registration.model import (
 )
 from deskraft.statemachine.accounts.sessions.model import CloseSession
 from deskraft.statemachine.accounts.tokens.model import MakeToken
-from deskraft.statemachine.accounts.users.model import ChangePassword
+from deskraft.statemachine.accounts.users.model import ChangePassword, SetBlocked
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, RequestCode, SetNotifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, mail_server
 from tests.node.transports.support.mail import SECRET, Post
+from tests.statemachine.support.accounts import log_in
 
 PAGE = "https://desks.example.org"
 HOUR_MS = 3_600_000
@@ -122,6 +124,26 @@ async def test_inactive_account_gets_deletion_warning() -> None:
             post.world.now_ms += days * 24 * HOUR_MS
             mails = await post.do(RaiseVersion(2), "bob")  # Any log entry will do to advance log time.
         assert [each.message["Subject"] for each in mails] == ["Your account will be deleted"]
+
+
+async def test_paused_address_gets_only_a_new_code_and_a_deletion_warning_without_the_login() -> None:
+    async with mail_server() as server:
+        post = post_of(server)
+        await post.do(SetRegistration(RegistrationRule(lapse_days=30)), "root")
+        await post.listens("ann")
+        for blocked in (True, False):
+            assert await post.do(SetBlocked("ann", blocked), "root") == []
+        log_in(post.world, "ann", "s-ann")
+        (mail,) = await post.do(RequestCode(""))
+        epoch = post.world.state.notifications.settings["ann"].code_epoch
+        codes = [AddressCodes(SECRET).code("ann", "ann@example.com", number) for number in (0, epoch)]
+        assert [code in mail.message["Subject"] for code in codes] == [False, True]
+        await post.do(CloseSession())
+        for days in (1, 16):
+            post.world.now_ms += days * 24 * HOUR_MS
+            mails = await post.do(RaiseVersion(2), "bob")
+        (text,) = [mail.body("plain") for mail in mails]
+        assert ("An account with this address" in text, "ann" in text, "http" in text) == (True, False, False)
 
 
 async def test_password_reset_and_security_alerts_are_mailed() -> None:

@@ -9,7 +9,7 @@ from deskraft.statemachine.accounts import address_review, addresses
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing, DeleteAccount
 from deskraft.statemachine.accounts.personal_invitations.model import InvitePeople, PersonalLink
 from deskraft.statemachine.accounts.registration.model import Invite, RegisterUser
-from deskraft.statemachine.accounts.sso.model import Claims, ProviderLogIn
+from deskraft.statemachine.accounts.sso.model import AnswerApplicant, Claims, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.accounts.users.model import Listing, PasswordChanged, SetBlocked
 from deskraft.statemachine.delivery.notifications.model import (
@@ -241,6 +241,15 @@ def test_another_subject_with_the_address_pauses_it_from_rules_version_11(versio
     life = with_signed_on_ada(version)
     assert sign_on(life, "axel", OLD) == "sso-approval-needed"
     assert is_trusted(life) == (version == 10)
+
+
+@before_and_after
+def test_applicant_who_is_approved_as_another_person_takes_the_address_from_rules_version_11(version):
+    life = with_ada(version)
+    assert life.sign_on(OLD, "axel", marked=True).code == "sso-approval-needed"
+    assert is_trusted(life)
+    assert life.do(AnswerApplicant("axel", approved=True, login="axel", login_key="axel", existing=False)).ok
+    assert (is_trusted(life), is_trusted(life, "axel")) == (version == 10, version == 11)
 
 
 @pytest.mark.parametrize("marked", [False, True])

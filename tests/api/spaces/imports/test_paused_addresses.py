@@ -73,7 +73,10 @@ async def test_returner_is_told_why_and_only_a_new_code_ends_the_pause(node):
     assert (await read(node, "/api/v1/me", token))["emails_paused"] == "block"
     assert (await node.post(f"{NOTIFICATIONS}/confirm", {"code": old_code}, token)).status == 422
 
-    assert (await node.post(f"{NOTIFICATIONS}/code", {}, token)).ok
+    headers = {"Authorization": f"Bearer {token}", "Idempotency-Key": "one-press"}
+    for _ in range(2):
+        assert (await node.client.post(f"{NOTIFICATIONS}/code", headers=headers)).ok
+    assert node.replica.state.notifications.settings[id_by_login(node, "ida")].asked == 1
     await confirm_idas_address(node, token, IDA)
     assert (await reset_goes_to(node, IDA), await bell_causes(node, token)) == ("ida", [])
 

@@ -1,0 +1,82 @@
+"""Browser tests of a paused address: the request for a new code, the bell, and invitations that skip people."""
+
+from __future__ import annotations
+
+from tests.api.conftest import PASSWORD
+from tests.api.support.accounts import create_admin_alice
+from tests.api.support.delivery import open_mail_sink
+from tests.api.support.staff_lists import (
+    IDA,
+    accept_invitation,
+    administer,
+    id_by_login,
+    present_code,
+    staff_row,
+    sync_list,
+)
+from tests.browser.assertions import expect
+from tests.browser.owners import own_screen, set_clock
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, until_released
+
+
+async def press(page, name):
+    button = page.get_by_role("button", name=name, exact=True).last
+    await until_released(button)
+    await button.click()
+
+
+async def open_as_ida(node, open_page):
+    page = await open_page("about:blank", language="en")
+    await set_clock(page, node)
+    await page.goto(str(node.client.make_url("/")))
+    await log_in(page, "ida", PASSWORD)
+    return page
+
+
+async def block_and_unblock_ida(node):
+    for action in ("block", "unblock"):
+        await administer(node, "ida", action)
+
+
+async def test_page_asks_a_returner_for_a_code_whenever_it_opens(node, open_page):
+    await sync_list(node, staff_row())
+    await accept_invitation(node, "ida")
+    await block_and_unblock_ida(node)
+    page = await open_as_ida(node, open_page)
+    notice = page.locator("#paused-emails")
+    await expect(notice).to_contain_text("Your account was blocked for a time.")
+    await page.reload()
+    await expect(notice).to_contain_text(IDA)
+    await expect(page.locator("#bell-list")).to_contain_text("blocked for a time. Your emails are paused")
+    await assert_accessible(page)
+    await assert_no_sideways_scroll(page)
+
+    await press(page, "Send me a code")
+    await expect(page.locator("#toasts")).to_contain_text(f"We’ve sent a code to {IDA}")
+    await notice.get_by_label("Confirmation code").fill(present_code(node, "ida", IDA))
+    await press(page, "Confirm")
+    await expect(notice).to_have_count(0)
+
+
+async def test_open_page_asks_for_the_new_address_when_a_list_replaces_the_old_one(node, open_page):
+    await sync_list(node, staff_row())
+    await accept_invitation(node, "ida")
+    page = await open_as_ida(node, open_page)
+    await expect(page.locator("#connection")).to_have_attribute("data-state", "live")
+    await sync_list(node, staff_row(address="ida@example.net"))
+    await expect(page.locator("#paused-emails")).to_contain_text("confirm ida@example.net with a new code")
+
+
+async def test_invite_all_names_the_skipped_people_and_invites_them_on_one_press(node, open_page):
+    await open_mail_sink(node)
+    await sync_list(node, staff_row())
+    await block_and_unblock_ida(node)
+    await create_admin_alice(node)
+    page = await own_screen(node, open_page, "admin/people", language="en")
+    await press(page, "Invite all")
+    await expect(page.locator("dialog[open]")).to_contain_text(f"Ida Falk, {IDA}")
+    invited_ids = node.replica.state.registration.by_account
+    assert id_by_login(node, "ida") not in invited_ids
+    await press(page, "Yes, invite them")
+    await expect(page.locator("[data-newcomers]")).to_contain_text("Their invitations are still valid.")
+    assert id_by_login(node, "ida") in invited_ids
