@@ -52,13 +52,18 @@ async def goto_as(page: Page, url: str, login: str, password: str) -> None:
         await page.goto(url)
 
 
+def _follows(url: str, event_type: str) -> bool:
+    """Return whether a stream asks for the type, or for its family, as a page with many types does."""
+    return event_type in url or event_type.rpartition(".")[0] in URL(url).query.get("type", "").split(",")
+
+
 @asynccontextmanager
 async def _logging_in(page: Page, event_type: str = "") -> AsyncIterator[None]:
     """After the block, wait for the user's event stream and screens."""
     async with page.expect_response(
         lambda response: (
             "/api/v1/events" in response.url
-            and event_type in response.url
+            and _follows(response.url, event_type)
             and "authorization" in response.request.headers
         )
     ):
