@@ -1,0 +1,50 @@
+"""Lets the reports show a leaver's desks as they will be once they are freed, so that freeing them changes no figure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.departures.dates import is_held
+from deskraft.statemachine.booking.assignments.model import Assignment
+from deskraft.statemachine.booking.bookings.cancellation import annulled
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.passes.model import LedgerLine
+from deskraft.statemachine.state import State
+
+
+def counted_booking(state: State, booking: Booking) -> Booking:
+    """Return the booking, or its cancelled record if it is a blocked leaver's desk after the last day."""
+    is_left_out = is_held(state, booking) and booking.status != "declined"
+    return annulled(booking, state.now_ms) if is_left_out else booking
+
+
+def live_bookings_of_leavers(state: State) -> Iterator[Booking]:
+    """Yield the live bookings of the leavers whose desks are held. The state may change during the iteration."""
+    for user_id in list(state.departures.holding):
+        bookings = map(state.bookings.by_id.get, tuple(state.bookings.by_user.get(user_id, ())))
+        yield from (booking for booking in bookings if booking is not None and booking.status in LIVE)
+
+
+def is_charge_held(state: State, line: LedgerLine) -> bool:
+    """Return whether a charge or refund is for a blocked leaver's desk after the last day."""
+    if line.user_id not in state.departures.holding or not state.departures.is_gone_on(line.user_id, line.day):
+        return False
+    booking = state.bookings.by_id.get(line.booking_id)
+    # An archived booking has been refunded, or its charge stands.
+    return booking is not None and is_held(state, booking)
+
+
+def counted_desk(state: State, desk: Assignment) -> Assignment:
+    """Return a fixed desk without its dates after the holder's last day. It may then have no date."""
+    last_day = state.departures.last_day_of(desk.user_id)
+    return replace(desk, last_day=last_day) if 0 < last_day < desk.last_day else desk
+
+
+def fixed_cells(state: State, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> int:
+    """Return the bitmap of the cells in which a seat counts as a fixed desk. Bit 0 is `start_cell`."""
+    bits = 0
+    for desk in state.assignments.reaching(space_id, seat_id, start_cell):
+        bits |= state.assignments.period(space_id, start_cell, end_cell).held_by(counted_desk(state, desk))
+    return bits
