@@ -16,6 +16,10 @@ from tests.client.support.samples import ANN, AT, USERS
 from tests.client.support.shell import Shell
 
 LOGIN = {"id": "s-1", "created_at": AT, "refreshed_at": AT, "expires_at": AT, "current": True}
+FIXED_DESK = {
+    "id": "f1", "space_id": "hq", "seat_id": "A1", "user_id": "u-1", "user": {"id": "u-1", "login": "annie"},
+    "from": "2026-12-01", "until": None, "weekdays": ["mon"], "status": "active", "revision": "7.0", "released": [],
+}  # fmt: skip
 
 
 @pytest.mark.parametrize("name", ["block", "unblock", "end-sessions", "promote", "demote"])
@@ -151,6 +155,18 @@ def test_user_block_can_cancel_future_bookings(deskraft: Shell, node: FakeNode) 
     node.on(f"POST {USERS}/u-1/block", ok({}))
     node.on(f"GET {USERS}/u-1/bookings", ok({"items": [live, over], "next": None}))
     node.on("POST /api/v1/bookings/b-1/cancel", ok({**live, "status": "cancelled"}))
+    node.on("GET /api/v1/assignments", ok({"items": [FIXED_DESK]}))
+    node.on("DELETE /api/v1/spaces/hq/assignments/f1", ok({}))
     result = deskraft("user", "block", "annie", "--cancel-bookings")
-    assert result.exit_code == 0 and "Bookings cancelled: 1." in result.stdout, result.output
+    assert result.exit_code == 0 and "Bookings cancelled: 1. Fixed desks ended: 1." in result.stdout, result.output
     assert len(node.asked("POST /api/v1/bookings/b-1/cancel")) == 1
+
+
+@pytest.mark.parametrize(("word", "last_day"), [("31.12.2030", "2030-12-31"), ("--clear", None)])
+def test_user_last_day_sets_or_clears_the_date(deskraft: Shell, node: FakeNode, word, last_day) -> None:
+    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
+    node.on(f"POST {USERS}/u-1/last-day", ok({}))
+    assert deskraft("user", "last-day", "annie").exit_code == 2
+    result = deskraft("user", "last-day", "annie", word, "--json")
+    assert (result.exit_code, json.loads(result.stdout)["last_day"]) == (0, last_day), result.output
+    assert len(node.asked(f"POST {USERS}/u-1/last-day")) == 1
