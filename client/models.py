@@ -46,7 +46,7 @@ Policy = spaces.PolicyView
 ZoneRules = spaces.ZoneRulesView
 GroupPolicy = spaces.GroupPolicyView
 DayPart = spaces.DayPartView
-Outage = spaces.OutageView
+Outage = bookings.OutageView
 Availability = spaces.AvailabilityView
 Slot = spaces.SlotView
 SlotState = spaces.SlotState
@@ -126,6 +126,7 @@ Holidays = tables.HolidaysView
 
 Affected = problems.AffectedView
 EndedAssignment = problems.EndedAssignmentView
+ZoneMove = problems.ZoneMoveView
 PolicyWarning = spaces.PolicyWarningView
 Placed = problems.PlacedView
 FieldProblem = problems.FieldErrorView

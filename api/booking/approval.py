@@ -17,9 +17,10 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import person_view
-from deskraft.api.core.views.serializers import approved_place_view, booking_view
+from deskraft.api.core.views.serializers import approved_place_view, booking_view, outage_view
 from deskraft.statemachine.booking.approval.model import AnswerRequest, OpenRequest
 from deskraft.statemachine.booking.baskets.model import BasketResult
+from deskraft.statemachine.booking.lost_time import outage_during
 from deskraft.statemachine.booking.series.model import AnswerSeries
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -77,6 +78,7 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
         lapses_at=instant_of_ms(request.due_ms, zone),
         series_id=None if series is None else series.id,
         approved_place=approved_place_view(booking, state),
+        outage=outage_view(space, outage) if (outage := outage_during(state, booking)) else None,
     )
 
 

@@ -22,7 +22,8 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, weekday_bits
-from deskraft.api.spaces.spaces.admin import affected_error, consent_of
+from deskraft.api.spaces.spaces.admin import consent_of
+from deskraft.api.spaces.spaces.changes import affected_error
 from deskraft.api.spaces.spaces.lookup import known_seat_id
 from deskraft.api.spaces.spaces.schemas import ConsentBody
 from deskraft.node.time_zones import offsets_in_use

@@ -4,8 +4,9 @@
     preview = await premises.set_days("hq", "2026-12-31", reason="New Year", dry_run=True)
     await premises.set_days("hq", "2026-12-31", reason="New Year", agreed=Agreed(preview.token, "cancel"))
 
-A change that affects accepted bookings raises Refused with code "affected-changed" and lists them in `problem.affected`. Pass
-that list's token in `agreed` to confirm the change; it is applied only if the list is still the same.
+A change that affects accepted bookings, ends fixed desks or changes a seat's zone rules raises Refused with code
+"affected-changed", and lists them in `problem.affected`. Pass that list's token in `agreed` to confirm the change; it is applied
+only if the list is still the same.
 """
 
 from __future__ import annotations
@@ -155,14 +156,20 @@ class Premises:
         *,
         hours: Hours | None = None,
         usual: bool = False,
+        holiday: bool = False,
+        open_closed: bool = False,
         reason: str = "",
         agreed: Agreed = NOTHING_AGREED,
         dry_run: bool = False,
         if_match: str = "",
         key: str | None = None,
     ) -> SpaceChange:
-        """Close a space on the local dates `first` to `last`, or set other `hours` for them. `usual` restores the weekly hours."""
-        body = _given(first=first, last=last)
+        """Close a space on the local dates `first` to `last`, or set other `hours` for them. `usual` restores the weekly hours.
+
+        Other hours skip the closed days of a range, and `usual` keeps its holidays, unless `open_closed` is set. `holiday` marks
+        the closed dates as holidays.
+        """
+        body = _given(first=first, last=last, holiday=holiday or None, open_closed=open_closed or None)
         if hours is not None:
             body |= {"opens": hours.opens, "closes": hours.closes}
         if usual:
@@ -180,6 +187,7 @@ class Premises:
         year: int | None = None,
         region: str = "",
         language: str = "en",
+        open_closed: bool = False,
         reason: str = "",
         agreed: Agreed = NOTHING_AGREED,
         dry_run: bool = False,
@@ -190,7 +198,8 @@ class Premises:
         """Close a space on the dates listed in a table (text, or the bytes of a CSV or .xlsx file), or on a country's upcoming
         public holidays. Raises Refused: "import-refused" with `problem.lines`.
         """
-        body = _given(country=country, year=year) | ({} if csv is None else table_body(csv, options))
+        body = _given(country=country, year=year, open_closed=open_closed or None)
+        body |= {} if csv is None else table_body(csv, options)
         if country is not None:
             body |= {"region": region, "language": language}
         path = _path(space_id) + "/closures"
@@ -281,6 +290,7 @@ class Premises:
         add: Sequence[Mapping[str, Any]] = (),
         change: Sequence[Mapping[str, Any]] = (),
         delete: Sequence[str] = (),
+        rules_of: str | None = None,
         reason: str = "",
         agreed: Agreed = NOTHING_AGREED,
         dry_run: bool = False,
@@ -289,10 +299,14 @@ class Premises:
     ) -> SpaceChange:
         """Add, change and delete seats atomically: `add=[{"label": "Booth"}]`, `change=[{"id": "A1", "retired": True}]`.
 
+        If zones with different rules get one new name, `rules_of` is the zone whose rules it gets.
         Raises Refused: "seat-exists", "too-many-seats", "in-use".
         """
         body = _given(
-            add=[*map(dict, add)] or None, change=[*map(dict, change)] or None, delete=[*delete] or None
+            add=[*map(dict, add)] or None,
+            change=[*map(dict, change)] or None,
+            delete=[*delete] or None,
+            rules_of=rules_of,
         )
         path = _path(space_id) + "/seat-changes"
         return await self._change("POST", path, body, reason, agreed, dry_run, if_match, key)

@@ -163,6 +163,10 @@ def bookings_table(bookings: Iterable[Booking], spaces: Mapping[str, Space]) -> 
         space = spaces.get(booking.space_id)
         when = span(booking.starts_at, booking.ends_at, space.timezone if space else None)
         status = Text(booking.status, style=styles.get(booking.status, ""))
+        if booking.space_closed or booking.seat_unavailable:
+            status.append(
+                ", the space is closed" if booking.space_closed else ", the seat is unavailable", "red"
+            )
         result.add_row(when, booking.space_id, booking.seat_label, status, booking.id)
     return result
 

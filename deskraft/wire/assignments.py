@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct, field
 
-from deskraft.wire.bookings import PersonView
+from deskraft.wire.bookings import OutageView, PersonView
 from deskraft.wire.fields import known
 from deskraft.wire.spaces import WEEKDAYS, Date
 
@@ -33,6 +33,9 @@ class AssignmentView(Struct, frozen=True):
     status: Annotated[str, known("active", "ended")]
     released: Annotated[list[ReleasedView], Meta(description="The days that were given away, from today on.")]
     revision: str
+    outage: Annotated[OutageView | None, Meta(description="The next outage of the seat on these dates.")] = (
+        None
+    )
 
 
 class AssignmentsView(Struct, frozen=True):

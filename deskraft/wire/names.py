@@ -92,6 +92,22 @@ class NameIndex:
         return ids[0] if len(ids) == 1 else None
 
 
+class Spellings:
+    """Maps a typed name to the existing name that differs only in case or spacing. An exact match wins, then the later name."""
+
+    def __init__(self, names: Sequence[str]) -> None:
+        self._exact = set(names)
+        self._by_key = {_words(name): name for name in names}
+
+    def of(self, typed: str) -> str:
+        """Return the existing spelling. A new name is trimmed, and is the existing spelling from then on."""
+        return typed if typed in self._exact else self._by_key.setdefault(_words(typed), typed.strip())
+
+
+def _words(name: str) -> tuple[str, ...]:
+    return tuple(name.casefold().split())
+
+
 def _grouped(texts: list[tuple[str, str]], key: Callable[[str], str]) -> dict[str, dict[str, None]]:
     groups: dict[str, dict[str, None]] = {}
     for item_id, text in texts:

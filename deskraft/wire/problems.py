@@ -43,7 +43,7 @@ class PlacedView(Struct, frozen=True):
 
 
 class EndedAssignmentView(Struct, frozen=True):
-    """A fixed desk that a change ends permanently. `first` and `until` are its dates before the change."""
+    """A fixed desk that a change ends or takes time from. `first` and `until` are its dates before the change."""
 
     id: str
     seat_id: str
@@ -53,11 +53,22 @@ class EndedAssignmentView(Struct, frozen=True):
     until: str | None
 
 
+class ZoneMoveView(Struct, frozen=True):
+    """Seats that get other rules by moving from one zone to another. A null zone means no zone."""
+
+    seats: Annotated[list[str], Meta(description="The labels of the seats.")]
+    zone: str | None
+    to: str | None
+    rules_of: Annotated[str | None, Meta(description="The zone whose rules the seats get; null: none.")]
+    detail: str
+
+
 class AffectedView(Struct, frozen=True):
     """The bookings that a change to a space or seat affects, as of log entry `index`: their `count`, a `token` that identifies
     the set, and the first `bookings`.
 
-    `count` includes the fixed desks that the change ends, which are all listed in `assignments`.
+    `count` includes the fixed desks that the change ends (`assignments`) and the `zone_moves`. It leaves out `fixed_desks`, which
+    only lose time.
     """
 
     count: int
@@ -65,6 +76,8 @@ class AffectedView(Struct, frozen=True):
     index: int
     bookings: list[BookingView]
     assignments: list[EndedAssignmentView] = []
+    zone_moves: list[ZoneMoveView] = []
+    fixed_desks: list[EndedAssignmentView] = []
 
 
 class LineView(Struct, frozen=True):

@@ -59,7 +59,12 @@ from deskraft.statemachine.accounts.users.model import (
     UserUnblocked,
 )
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
-from deskraft.statemachine.booking.assignments.model import NO_END, AssignmentChanged
+from deskraft.statemachine.booking.assignments.model import (
+    NO_END,
+    Assignment,
+    AssignmentAffected,
+    AssignmentChanged,
+)
 from deskraft.statemachine.booking.bookings.model import (
     Alternative,
     Booking,
@@ -375,19 +380,34 @@ def _stopped_waiting(event: WaitingEnded) -> PublicEvent:
     return _waitlist_event(event.reason, event.waiter, event.at_ms)
 
 
-def _assignment_changed(event: AssignmentChanged) -> PublicEvent:
-    """Map a fixed-desk change to its published event. Other users see only that the seat's availability has changed."""
-    row = event.assignment
-    seat_fields = {"space_id": row.space_id, "seat_id": row.seat_id}
-    data: Data = {
+def _assignment_data(row: Assignment) -> Data:
+    return {
         "assignment_id": row.id,
-        **seat_fields,
+        "space_id": row.space_id,
+        "seat_id": row.seat_id,
         "user_id": None if row.user_id in NOBODY else row.user_id,
         "from": date.fromordinal(row.first_day).isoformat(),
         "until": None if row.last_day == NO_END else date.fromordinal(row.last_day).isoformat(),
         "weekdays": [name for bit, name in enumerate(WEEKDAYS) if row.weekdays >> bit & 1],
-        "by_user_id": event.by_user_id or None,
     }
+
+
+def _assignment_affected(event: AssignmentAffected) -> PublicEvent:
+    row, spaces = event.assignment, (event.assignment.space_id,)
+    first, last = (None if day == NO_END else date.fromordinal(day).isoformat() for day in event.days)
+    cause = "closure" if event.outage is None else "outage"
+    data = _assignment_data(row) | {"cause": cause, "first": first, "last": last, "reason": event.reason}
+    name = "deskraft.assignment.affected"
+    return PublicEvent(
+        name, f"assignments/{row.id}", event.at_ms, data, _owners(row.user_id), spaces, desks=spaces
+    )
+
+
+def _assignment_changed(event: AssignmentChanged) -> PublicEvent:
+    """Map a fixed-desk change to its published event. Other users see only that the seat's availability has changed."""
+    row = event.assignment
+    seat_fields = {"space_id": row.space_id, "seat_id": row.seat_id}
+    data = _assignment_data(row) | {"by_user_id": event.by_user_id or None}
     for first, last in event.days:
         data |= {"first": date.fromordinal(first).isoformat(), "last": date.fromordinal(last).isoformat()}
     public = Seen(
@@ -748,6 +768,7 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     WaiterPromoted: _promoted,
     WaitingEnded: _stopped_waiting,
     AssignmentChanged: _assignment_changed,
+    AssignmentAffected: _assignment_affected,
     SpaceCreated: _space_created,
     SpaceRevised: _space_revised,
     CheckInSet: _check_in_set,

@@ -8,7 +8,7 @@ A time is always printed with its zone and offset, because the recipient may be 
 
 from __future__ import annotations
 
-from datetime import date, datetime, time
+from datetime import UTC, date, datetime, time
 from typing import Literal, NamedTuple
 
 from babel.dates import format_date, get_day_names, get_timezone_location
@@ -101,6 +101,12 @@ def hours(reader: Reader, booking: Booking, zone_name: str) -> str:
     """Format a booking's local times without their date: `10:00–12:00`."""
     ends = booking.start_cell, booking.end_cell
     return "–".join(_clock(reader, _local(cell * CELL_MS, zone_name)) for cell in ends)
+
+
+def clock_range(reader: Reader, opens_minutes: int, closes_minutes: int) -> str:
+    """Format two times of day, given in minutes after midnight: `10:00–16:00`."""
+    times = (datetime.fromtimestamp(minutes * 60, UTC) for minutes in (opens_minutes, closes_minutes))
+    return "–".join(_clock(reader, at) for at in times)
 
 
 def when_short(reader: Reader, booking: Booking, zone_name: str) -> str:

@@ -14,6 +14,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.rooms.limits import is_overfull
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import open_cells, timetable_of
+from deskraft.statemachine.spaces.spaces.model import Outage
 from deskraft.statemachine.store.tables import Tables
 
 DAY_WORK = 12  # Work units for computing the opening hours of one date.
@@ -87,6 +88,27 @@ def is_disrupted(tables: Tables, booking: Booking, now_ms: int) -> bool:
         return False
     lost = lost_ranges(tables, booking)
     return (bool(lost) and lost[-1][1] * CELL_MS > now_ms) or is_overfull(tables, booking)
+
+
+def is_in_closed_time(tables: Tables, booking: Booking) -> bool:
+    """Return whether a part of the booking lies outside the opening hours of its space."""
+    space, rules = tables.spaces.by_id.get(booking.space_id), tables.spaces.rules.get(booking.space_id)
+    if space is None or rules is None or not (rules.week or rules.special_days):
+        return False
+    if not (zone := tables.zone_data.get(space.timezone)):
+        return False
+    start, end = booking.start_cell, booking.end_cell
+    return open_cells(timetable_of(space, rules, zone[-1].offsets), start, end) != (1 << end - start) - 1
+
+
+def outage_during(tables: Tables, booking: Booking) -> Outage | None:
+    """Return the first outage of the booking's seat that overlaps the booking's remaining time, or None."""
+    details = tables.spaces.details_of(booking.space_id, booking.seat_id)
+    start_cell = max(booking.start_cell, tables.now_ms // CELL_MS)
+    for outage in details.outages if details else ():
+        if max(start_cell, outage.start_cell) < min(booking.end_cell, outage.end_cell):
+            return outage
+    return None
 
 
 def slot_start(tables: Tables, booking: Booking, at_ms: int) -> int:

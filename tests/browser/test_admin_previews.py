@@ -32,7 +32,7 @@ async def zone_of_a1(node: Node) -> str:
     return zone
 
 
-async def test_leaving_a_zones_rules_is_confirmed_and_its_warning_outlasts_saved(node, open_page):
+async def test_renamed_zone_keeps_its_rules_and_leaving_them_is_confirmed(node, open_page):
     await import_table(node, "seats", "Desk,Zone\nA1,Window")
     rules = [{"zone": "Window", "groups": [], "passes_required": True}]
     await expect_ok(await node.patch(HQ, {"zone_rules": rules}, await node.admin()))
@@ -40,17 +40,17 @@ async def test_leaving_a_zones_rules_is_confirmed_and_its_warning_outlasts_saved
     await page.locator("[data-seat=A1] [data-act=edit]").click()
     await dialog(page).locator("[name=zone]").fill("East")
     await press_in_dialog(page, "Save")
-    await expect(dialog(page).locator("[data-zone=Window]")).to_contain_text("Require a pass")
+    await expect(page.locator("[data-seat=A1]")).to_contain_text("East")
+    assert [rules["zone"] for rules in (await get_space(node, "hq"))["zone_rules"]] == ["East"]
+    await page.locator("[data-seat=A1] [data-act=edit]").click()
+    await dialog(page).locator("[name=zone]").fill("")
+    await press_in_dialog(page, "Save")
+    await expect(dialog(page).locator("[data-zone=East]")).to_contain_text("open to everyone")
     await assert_accessible(page)
-    await press_in_dialog(page, "Keep editing")
-    await expect(dialog(page).locator("[name=zone]")).to_have_value("East")
-    assert await zone_of_a1(node) == "Window"
-    await press_in_dialog(page, "Save")
-    await expect(dialog(page)).to_contain_text("Rules stay with a zone’s name")
-    await press_in_dialog(page, "Save")
-    await expect(page.locator("#toasts")).to_contain_text("Saved.")
-    await expect(page.locator("#toasts")).to_contain_text("Booking without passes: ")
     assert await zone_of_a1(node) == "East"
+    await press_in_dialog(page, "Apply")
+    await expect(page.locator("dialog[open]")).to_have_count(0)
+    assert await zone_of_a1(node) is None
 
 
 async def preview_special_hours(node: Node, open_page: OpenPage, first: str, last: str) -> Page:

@@ -68,6 +68,18 @@ def test_zone_is_reserved_for_group_and_reopened(deskraft: Shell, node: FakeNode
     assert "deskraft group list" in deskraft("space", "zone", "hq", "attic", "--group", "none").stderr
 
 
+def test_zone_keeps_the_options_that_were_not_given(deskraft: Shell, node: FakeNode) -> None:
+    node.on(f"GET {HQ}", ok({**MANAGED, "space": {**SPACE, "zone_rules": [ATTIC]}}))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    assert "attic in hq is for founders" in stdout_of(
+        deskraft("space", "zone", "hq", "Attic", "--approval-minutes", "5")
+    )
+    stdout_of(deskraft("space", "zone", "hq", "attic", "--visible"))
+    attic = {**ATTIC, "groups": ["founders"]}
+    sent = [each.body["zone_rules"] for each in node.asked(f"PATCH {HQ}")]
+    assert sent == [[attic | {"approval_minutes": 5}], [attic | {"hidden": False}]]
+
+
 def test_retention_period_is_set_per_space_not_per_group(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
     node.on(f"PATCH {HQ}", ok(space_change()))

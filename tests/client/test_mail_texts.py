@@ -40,6 +40,14 @@ def test_email_templates_are_listed_set_restored_and_previewed(shell: Shell, nod
     assert shell("mail-text", "set", "en", "wedding").exit_code == 2
 
 
+def test_new_subject_keeps_the_stored_opening(shell: Shell, node: FakeNode) -> None:
+    shell("login", "admin")
+    node.on(f"GET {TEXTS}", ok({"space_id": None, "items": [TEXT]}))
+    node.on(f"PUT {TEXTS}", no_content)
+    shell("mail-text", "set", "en", "confirmed", "--subject", "Welcome")
+    assert node.asked(f"PUT {TEXTS}")[0].body["opening"] == OPENING
+
+
 def test_webhook_add_sends_chat_format_and_language(shell: Shell, node: FakeNode) -> None:
     shell("login", "admin")
     node.on(f"POST {HOOKS}", ok({**HOOK, "chat": "slack", "secret": HOOK_SECRET}, status=201))

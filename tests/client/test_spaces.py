@@ -244,14 +244,61 @@ def test_seat_set_sends_floor_and_rotation(deskraft: Shell, node: FakeNode) -> N
     assert (body["floor"], body["turn"]) == ("2", 90)
 
 
-def test_second_span_of_a_day_replaces_the_first_with_a_warning(deskraft: Shell, node: FakeNode) -> None:
+def test_two_spans_for_one_day_are_refused(deskraft: Shell, node: FakeNode) -> None:
+    weekday = ("hours", "hq", "sat-sun=00:00-02:00", "sat=10:00-18:00")
+    for line in weekday, ("open", "hq", "2026-12-31", "--hours", "0-2", "--hours", "10-18"):
+        result = deskraft("space", *line)
+        assert result.exit_code == 2 and "only one" in result.stderr
     node.on(f"PATCH {HQ}", ok(space_change()))
-    node.on(f"POST {HQ}/days", ok(space_change()))
-    result = deskraft("space", "hours", "hq", "sat-sun=00:00-02:00", "sat=10:00-18:00", "sun=closed")
-    stdout_of(result)
-    assert "sat 00:00-02:00 is dropped" in result.stderr and "one span" in result.stderr
-    assert "sun" not in result.stderr
-    assert node.asked(f"PATCH {HQ}")[0].body["hours"] == {"sat": TEN, "sun": None}
-    result = deskraft("space", "open", "hq", "2026-12-31", "--hours", "0-2", "--hours", "10-18")
-    assert "00:00-02:00 is dropped" in result.stderr
-    assert node.asked(f"POST {HQ}/days")[0].body["opens"] == "10:00"
+    stdout_of(deskraft("space", "hours", "hq", "sat-sun=10:00-18:00", "sun=closed"))
+    assert [each.body["hours"] for each in node.asked(f"PATCH {HQ}")] == [{"sat": TEN, "sun": None}]
+
+
+def test_open_names_the_days_that_stay_closed_and_opens_them_on_request(
+    deskraft: Shell, node: FakeNode
+) -> None:
+    christmas = {
+        "first": "2026-12-25",
+        "last": "2026-12-25",
+        "opens": None,
+        "closes": None,
+        "reason": "Christmas",
+    }
+    days = {"stay_closed": [christmas], "opened": [], "longer": [], "stay_open": []}
+    node.on(f"POST {HQ}/days", ok(space_change() | {"days": days}))
+    line = ("space", "open", "hq", "2026-12-21", "2026-12-31")
+    assert "--open-closed: 2026-12-25  closed  (Christmas)" in stdout_of(deskraft(*line))
+    stdout_of(deskraft(*line, "--open-closed"))
+    assert [each.body.get("open_closed") for each in node.asked(f"POST {HQ}/days")] == [None, True]
+
+
+def test_renamed_seat_field_keeps_its_kind(deskraft: Shell, node: FakeNode) -> None:
+    node.on(f"GET {HQ}", ok(MANAGED | {"space": SPACE | {"seat_fields": FIELDS}}))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    stdout_of(deskraft("space", "field", "hq", "screen", "--name", "Display"))
+    assert node.asked(f"PATCH {HQ}")[0].body["seat_fields"][0] == FIELDS[0] | {"name": "Display"}
+
+
+OUTAGE = {"starts_at": "2030-12-02T09:00:00+03:00", "ends_at": "2030-12-02T12:00:00+03:00", "reason": "Leak"}
+BROKEN = SPACE | {"seats": [{"id": "A1", "label": "Corner", "outages": [OUTAGE]}]}
+
+
+def test_outage_of_a_seat_given_by_name_keeps_its_other_outages(deskraft: Shell, node: FakeNode) -> None:
+    node.on(f"GET {HQ}", ok(MANAGED | {"space": BROKEN}))
+    node.on(f"PATCH {HQ}/seats/corner", ok(space_change()))
+    times = ("--from", "2030-12-05 09:00", "--until", "2030-12-05 12:00")
+    stdout_of(deskraft("space", "seat", "out", "hq", "corner", *times))
+    assert [outage["reason"] for outage in node.asked(f"PATCH {HQ}/seats/corner")[0].body["outages"]] == [
+        "Leak",
+        "",
+    ]
+
+
+def test_approval_shows_the_outage_of_the_seat(deskraft: Shell, node: FakeNode) -> None:
+    times = {name: OUTAGE[name] for name in ("starts_at", "ends_at")}
+    request = BOOKING | times | {"id": "b1", "seat_id": "A1", "status": "requested", "seat_unavailable": True}
+    node.on("GET /api/v1/bookings/b1", ok(request))
+    node.on("GET /api/v1/spaces/hq", ok(BROKEN))
+    node.on("POST /api/v1/bookings/b1/approve", ok(request))
+    result = deskraft("space", "approve", "b1")
+    assert result.exit_code == 0 and "Corner is out of service" in result.stderr and "(Leak)" in result.stderr

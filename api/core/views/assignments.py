@@ -9,10 +9,12 @@ from msgspec.structs import replace
 
 from deskraft.api.core.local_time import window_of
 from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.serializers import outage_view
 from deskraft.node.seat_usage import range_bits, runs_of
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import within
+from deskraft.statemachine.booking.assignments.disruptions import by_outages
 from deskraft.statemachine.booking.assignments.model import NO_END, Assignment
 from deskraft.statemachine.booking.assignments.rules import booked_days
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -60,7 +62,13 @@ def assignment_view(
         )
         for first, last in ranges
     ]
+    seat, space = (
+        state.spaces.details_of(assignment.space_id, assignment.seat_id),
+        state.spaces.by_id[assignment.space_id],
+    )
+    broken = by_outages(state, (assignment,), seat.outages if seat else ())
     return AssignmentView(
+        outage=next((outage_view(space, each.outage) for each in broken if each.outage), None),
         id=assignment.id,
         space_id=assignment.space_id,
         seat_id=assignment.seat_id,

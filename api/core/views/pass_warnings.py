@@ -12,7 +12,7 @@ from itertools import chain, islice
 from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking import policies
-from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.state import State
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.spaces import PolicyWarningView
@@ -36,22 +36,6 @@ def space_warnings(state: State, rules: SpaceRules, before: SpaceRules | None = 
         *([_own_warnings(state, rules, state.accounts.own_limits)] if _charges_anyone(rules) else []),
     )
     return list(islice(dict.fromkeys(warnings), MAX_WARNINGS))
-
-
-def seat_warnings(state: State, rules: SpaceRules, seats: Iterable[SeatDetails]) -> Warnings:
-    """Return warnings for seats that are about to move from a zone that requires passes to a zone that does not."""
-    paid_zones = set() if rules.policy.passes_required else _paid_zones(rules)
-    return [
-        PolicyWarningView(
-            "books-without-passes",
-            f"{seat.label} leaves a zone that requires passes, so it can be booked without them.",
-            rules.space_id,
-            seat_id=seat.seat_id,
-        )
-        for seat in seats
-        if seat.zone not in paid_zones
-        and policies.zone_name(state, rules.space_id, seat.seat_id) in paid_zones
-    ][:MAX_WARNINGS]
 
 
 def paying_users(state: State, user_ids: Iterable[str]) -> list[tuple[str, str]]:

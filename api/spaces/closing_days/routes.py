@@ -4,7 +4,6 @@ applied as one ordinary space change, which lists the affected bookings (`api/sp
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 from aiohttp import web
@@ -17,9 +16,7 @@ from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.endpoint import Parameter, choice
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
-from deskraft.api.core.views.pass_warnings import Warnings
 from deskraft.api.spaces.closing_days.public_holidays import (
-    HolidayYear,
     countries,
     holidays_of,
     rules_with_holidays,
@@ -30,21 +27,17 @@ from deskraft.api.spaces.imports.reader.sandbox import MAX_WORKBOOK_SECONDS
 from deskraft.api.spaces.imports.routes import TableRefusedError, read_table
 from deskraft.api.spaces.imports.schemas import MAX_IMPORT_BYTES, ClosuresBody
 from deskraft.api.spaces.spaces.admin import CHANGE_PROBLEMS, DRY_RUN, shape
-from deskraft.api.spaces.spaces.day_warnings import open_holiday_warnings, reopening_warnings
-from deskraft.statemachine.limits import MAX_SPECIAL_DAYS
+from deskraft.api.spaces.spaces.special_days import days_change
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.imports.rules import summary
 from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
 from deskraft.statemachine.versions import SINCE
-from deskraft.wire.spaces import SpaceChangeView
-from deskraft.wire.tables import HolidaysView, HolidayView, ImportView
+from deskraft.wire.spaces import DaysChangeView, SpaceChangeView
+from deskraft.wire.tables import HolidaysView, HolidayView
 
 _UNKNOWN = "has no known holidays, or its region has none"
 _COUNTRY_CHARACTERS = 2
 _REGION_CHARACTERS = 50
-
-Change = Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]]
-
 
 ROUTES = Routes()
 
@@ -83,7 +76,8 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     """Accepts either a table with the columns `first,last,opens,closes,reason`, in which a day without hours is closed, or a
     country and year, to close the space on that year's remaining public holidays.
 
-    Holidays do not replace existing special hours. The space is opened on weekend days that are worked in exchange for a holiday.
+    Each row acts like a request to `days`; `holiday` in the column `kind` marks a holiday.
+    A holiday closes its day, unless that single day has its own hours. The space is opened on weekend days that are worked in exchange for a holiday.
     """
     await require_admin(context)
     if (body.csv is None and body.file is None) == (body.country is None):
@@ -97,52 +91,47 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
         raise ApiError("invalid-body", errors=[("/country", _UNKNOWN)])
     now_cell = context.services.replica.now_ms() // CELL_MS
     can_store_year = context.services.replica.state.version >= SINCE["SpaceRules.holiday_year"]
-    add_holidays = _with_holidays(days, now_cell, year=body.year if can_store_year else 0)
-    warnings: Warnings = []
+    year = body.year if can_store_year else 0
+    changed_days: DaysChangeView | None = None
 
     def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:
-        nonlocal warnings
-        overrides, after = add_holidays(space, rules)
+        nonlocal changed_days
         today = local_date(space, now_cell)
-        coming = sorted({on.toordinal() for on, _ in days.days if on >= today})
-        worked = sorted(on.toordinal() for on, _ in days.working_days)
-        warnings = open_holiday_warnings(space, after, coming)
-        warnings += reopening_warnings(space, rules, after, worked)
-        return overrides, after
+        try:
+            after = rules_with_holidays(days, rules, today)
+        except ApiError as error:
+            raise ApiError(error.code, errors=[("/year", detail) for _, detail in error.errors]) from None
+        off, worked = (
+            [on.toordinal() for on, _ in dates if on >= today] for dates in (days.days, days.working_days)
+        )
+        changed_days = days_change(space, rules, after, worked, off)
+        return {}, replace(after, holiday_year=max(rules.holiday_year, year))
 
-    return await shape(context, body, change, warning=days.warning, day_warnings=lambda: warnings)
-
-
-def _with_holidays(days: HolidayYear, now_cell: int, *, year: int) -> Change:
-    def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:
-        additions = rules_with_holidays(days, rules, local_date(space, now_cell))
-        special = sorted([*rules.special_days, *additions], key=lambda each: each.first_day)
-        if len(special) > MAX_SPECIAL_DAYS:
-            detail = f"at most {MAX_SPECIAL_DAYS} date ranges can have special hours"
-            raise ApiError("invalid-body", errors=[("/year", detail)])
-        return {}, replace(rules, special_days=tuple(special), holiday_year=max(rules.holiday_year, year))
-
-    return change
+    return await shape(
+        context, body, change, lambda view: replace(view, warning=days.warning, days=changed_days)
+    )
 
 
 async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Response:
     table, rows = await read_table(context, body, "closures")
     ledger = Ledger()
+    days: DaysChangeView | None = None
 
     def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:
-        nonlocal ledger
-        after, ledger = plan_closures(context.services.replica.state, rows, space, rules)
+        nonlocal ledger, days
+        state = context.services.replica.state
+        after, ledger, days = plan_closures(state, rows, space, rules, open_closed=body.open_closed)
         if ledger.errors:
             raise TableRefusedError(ledger.errors, table.reading())
         return {}, after
 
-    def account() -> ImportView:
+    def amend(view: SpaceChangeView) -> SpaceChangeView:
         actions = [row.action for row in ledger.sent]
-        if context.query.get("dry_run") == "true":
-            return ledger.preview(table, summary(actions), actions)
-        return ledger.report(table, summary(actions))
+        result = summary(actions)
+        report = ledger.preview(table, result, actions) if view.dry_run else ledger.report(table, result)
+        return replace(view, table=report, days=days)
 
-    return await shape(context, body, change, account)
+    return await shape(context, body, change, amend)
 
 
 @ROUTES.get(

@@ -116,6 +116,9 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
             raise row.error("until", "ends-before-start", "the last date is before the first")
         released = days.within(_released(row), max(first, today), last)
         new = NewAssignment(uuid7(now_ms), space.id, seat_id, user.id, first, last, _weekdays(row), released)
+        if _meets_outage(state, space, new, now_ms):
+            detail = f"{row.get('seat')} is out of service on some of these dates; its holder will be told"
+            ledger.warn(row, "seat", "desk-out-of-service", detail)
         terms = first, last, new.weekdays
         same = next((old for old in stored if (old.first_day, old.last_day, old.weekdays) == terms), None)
         if same is None:
@@ -163,6 +166,15 @@ def _check_bookings(
     offsets = offsets_in_use(state.spaces.by_id[new.space_id].timezone)
     if bookings := admission.bookings_in_the_way(state, ApplyContext(state.index, now_ms), new, offsets):
         raise stored_places.taken_error(state, row, bookings[0])
+
+
+def _meets_outage(state: State, space: Space, new: NewAssignment, now_ms: int) -> bool:
+    seat, now_cell = state.spaces.details_of(space.id, new.seat_id), now_ms // CELL_MS
+    coming = [outage for outage in seat.outages if outage.end_cell > now_cell] if seat else []
+    return any(
+        days.touches(new, offsets_in_use(space.timezone), max(outage.start_cell, now_cell), outage.end_cell)
+        for outage in coming
+    )
 
 
 def _is_meant(row: Row, assignment: Assignment) -> bool:

@@ -47,7 +47,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {
         attendees.COLUMN, "passes_paid",
     ),
     "assignments": assignments.COLUMNS,
-    "closures": ("space_id", "first", "last", "opens", "closes", "reason"),
+    "closures": ("space_id", "first", "last", "opens", "closes", "reason", "kind"),
 }  # fmt: skip
 """The columns of each table."""
 
@@ -181,7 +181,8 @@ def _days(state: State, space: Space) -> Iterator[Cells]:
         dates = [date.fromordinal(day).isoformat() for day in (special.first_day, special.last_day)]
         hours = special.hours
         clocks = (None, None) if hours.closed else (_clock(hours.opens_minutes), _clock(hours.closes_minutes))
-        yield space.id, *dates, *clocks, special.reason
+        kind = "holiday" if special.is_holiday else "closure" if hours.closed else "hours"
+        yield space.id, *dates, *clocks, special.reason, kind
 
 
 def _clock(minutes: int) -> Clock:

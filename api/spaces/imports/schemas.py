@@ -15,7 +15,7 @@ from deskraft.api.spaces.imports.reader.decoding import is_encoding
 from deskraft.api.spaces.imports.reader.table import Options
 from deskraft.api.spaces.imports.reader.times import Order
 from deskraft.api.spaces.imports.reader.vocabulary import JobWhat
-from deskraft.api.spaces.spaces.schemas import ConsentBody
+from deskraft.api.spaces.spaces.schemas import ConsentBody, OpenClosed
 from deskraft.statemachine.state import State
 
 MAX_FILE_BYTES = 1024 * 1024  # Size of a file that is imported in one request.
@@ -196,6 +196,7 @@ class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
     encoding: GivenEncoding = ""
     sheet: Sheet = ""
     answers: Answers = field(default_factory=dict)
+    open_closed: OpenClosed = False
 
 
 def source_of(body: ImportBody | BalancesBody | ClosuresBody) -> bytes | str:

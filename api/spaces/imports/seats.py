@@ -8,6 +8,7 @@ from typing import Any, get_args
 
 from msgspec.structs import replace
 
+from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.directory import Directory, seats_of
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.errors import LineError
@@ -16,16 +17,22 @@ from deskraft.api.spaces.imports.reader.vocabulary import key_of, keys_of, meani
 from deskraft.api.spaces.imports.seat_namesakes import renamed_rows
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of, text_of
-from deskraft.api.spaces.spaces.side_effects import side_effects
+from deskraft.api.spaces.spaces.zones import plan_zones, zone_spellings
+from deskraft.statemachine.booking.assignments.ending import ended_by
 from deskraft.statemachine.booking.rooms.limits import shrinks
 from deskraft.statemachine.limits import MAX_PLACE, MAX_PLAN_SIZE, MAX_ROOM_CAPACITY
 from deskraft.statemachine.spaces.imports.model import ImportSeats, SeatsOfSpace
 from deskraft.statemachine.spaces.imports.rules import UNCHANGED
-from deskraft.statemachine.spaces.spaces.model import Attribute, ChangeConsent, PutSeat, SeatDetails, Space
-from deskraft.statemachine.spaces.spaces.rules import FULL_TURN, affected_by_seat, rules_of
+from deskraft.statemachine.spaces.spaces.model import (
+    Attribute,
+    SeatDetails,
+    Space,
+    ZoneRenaming,
+)
+from deskraft.statemachine.spaces.spaces.rules import FULL_TURN, affected_by_seat
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue
 from deskraft.statemachine.state import State
-from deskraft.wire.names import NameIndex, name_key, seat_ids_for
+from deskraft.wire.names import NameIndex, Spellings, name_key, seat_ids_for
 from deskraft.wire.tables import RowView
 
 # Maps each numeric field to its maximum value and the value of an empty cell.
@@ -96,11 +103,8 @@ def _of_space(
     ids = _ids(rows, existing)
     namesakes: list[Row] = []
     seats: dict[str, tuple[Row, SeatDetails]] = {}
-    names = [(name, getattr(details, name)) for details in existing.values() for name in ("zone", "floor")]
-    names += [("zone", entry.zone) for entry in rules_of(state, space.id).zones]
-    # Later names win: a zone with rules outranks a stray spelling, unless the cell is spelled exactly like another such zone.
-    spellings = {_spelling_key(name, text): text for name, text in names}
-    spellings |= {("zone", entry.zone, ""): entry.zone for entry in rules_of(state, space.id).zones}
+    floors = Spellings([details.floor for details in existing.values()])
+    spellings = {"zone": zone_spellings(state, space.id), "floor": floors}
     for (row, _), seat_id in zip(rows, ids, strict=True):
         with ledger.catching():
             before = existing.get(seat_id)
@@ -119,7 +123,44 @@ def _of_space(
                 )
     if namesakes:
         ledger.warnings.append(_namesakes_warning(namesakes).view())
-    return SeatsOfSpace(space.id, space.revision, tuple(seat for _, seat in seats.values()))
+    _confirm_ended_desks(state, space, seats, ledger)
+    renaming = _confirm_zone_moves(state, space, seats, ledger)
+    return SeatsOfSpace(space.id, space.revision, tuple(seat for _, seat in seats.values()), renaming)
+
+
+def _confirm_ended_desks(
+    state: State, space: Space, seats: dict[str, tuple[Row, SeatDetails]], ledger: Ledger
+) -> None:
+    """Ask before a desk that is somebody's fixed desk becomes a room."""
+    for desk in ended_by(state, space.id, [seat for _, seat in seats.values()]):
+        row, seat = seats[desk.seat_id]
+        if row.answer("fixed-desks") != "end":
+            holder = state.accounts.users[desk.user_id].login
+            detail = f"{seat.label} becomes a room, which ends the fixed desk of {holder} permanently"
+            error = row.error("kind", "ends-fixed-desk", detail, f"{seat.label} ({holder})")
+            ledger.errors.append(error.asking("fixed-desks", "end").view())
+
+
+def _confirm_zone_moves(
+    state: State, space: Space, seats: dict[str, tuple[Row, SeatDetails]], ledger: Ledger
+) -> ZoneRenaming | None:
+    """Ask before seats get other rules by changing their zone. Return the rules that follow a new zone name."""
+    rows = {seat.label: row for row, seat in seats.values()}
+    try:
+        plan = plan_zones(state, space.id, [seat for _, seat in seats.values()])
+    except ApiError as refusal:
+        row = next(iter(rows.values()))
+        ledger.errors.append(row.error("zone", refusal.code, f"a new zone {refusal.errors[0][1]}").view())
+        return None
+    for move in plan.moves:
+        row = rows[move.seats[0]]
+        if row.answer("zone-rules") != "change":
+            code, zone = (
+                ("gets-zone-rules", move.rules_of) if move.rules_of else ("loses-zone-rules", move.zone)
+            )
+            error = row.error("zone", code, move.detail.removesuffix("."), zone)
+            ledger.errors.append(error.asking("zone-rules", "change").view())
+    return plan.renaming
 
 
 def _conflict(row: Row, first: Row) -> LineError:
@@ -175,10 +216,6 @@ def _with_derived_id(row: Row, existing: dict[str, SeatDetails]) -> str | None:
     return seat.seat_id if seat and seat.label == row.get("label") else None
 
 
-def _spelling_key(field: str, text: str) -> tuple[str, ...]:
-    return field, *text.casefold().split()
-
-
 def _ids(rows: list[tuple[Row, str | None]], known: dict[str, SeatDetails]) -> list[str]:
     """Return the seat id for each row. Names that differ only in case or in look-alike letters refer to the same seat."""
     by_label = {name_key(seat.label): seat.seat_id for seat in known.values()}
@@ -211,10 +248,10 @@ def _made_earlier(name: str, labelled: str | None) -> str | None:
 
 
 def _details(
-    state: State, row: Row, before: SeatDetails, spellings: dict[tuple[str, ...], str], ledger: Ledger
+    state: State, row: Row, before: SeatDetails, spellings: dict[str, Spellings], ledger: Ledger
 ) -> SeatDetails:
-    """Return the seat's details after applying the row. `spellings` maps the words of each zone or floor name to its existing
-    spelling, so that a stray space or capital letter does not take a seat out of its zone's rules.
+    """Return the seat's details after applying the row. `spellings` has the existing names of zones and floors,
+    so that a stray space or capital letter does not take a seat out of its zone's rules.
     """
     is_new = not before.label
     texts: dict[str, str] = {name: row.get(name) for name in ("zone", "floor") if name in row.cells}
@@ -228,9 +265,7 @@ def _details(
             detail = f"a name can have at most {MAX_TITLE_CHARACTERS} characters"
             raise row.error(name, "too-long-text", detail, str(MAX_TITLE_CHARACTERS))
     for name in changes.keys() & {"zone", "floor"}:
-        changes[name] = spellings.get((name, changes[name], "")) or spellings.setdefault(
-            _spelling_key(name, changes[name]), changes[name]
-        )
+        changes[name] = spellings[name].of(changes[name])
     retired = ledger.is_switched_off(row, "retired")
     if is_new:
         changes["retired"] = bool(retired)
@@ -248,15 +283,6 @@ def _details(
             f"meetings in {before.label} would no longer fit: edit the room itself, to keep or cancel them"
         )
         raise row.error("capacity", "meetings-too-large", detail, before.label)
-    effects = side_effects(
-        state, PutSeat("", is_new, after, ChangeConsent(token="", then="keep", reason="")), sets_policy=False
-    )
-    for desk in effects.assignments if after.kind else ():
-        holder = desk.user.login if desk.user else "its holder"
-        detail = f"{before.label} becomes a room, which ends the fixed desk of {holder} permanently"
-        ledger.warn(row, "kind", "fixed-desk-ends", detail, before.label)
-    for warning in effects.warnings:
-        ledger.warn(row, "zone", warning.code, warning.detail, before.label)
     return after
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from msgspec import UNSET
@@ -9,7 +10,8 @@ from msgspec import UNSET
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.schemas import NewSeatBody, PlainSeatBody
-from deskraft.statemachine.spaces.spaces.model import Seat, Space
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats
+from deskraft.statemachine.spaces.spaces.model import PutSeat, Seat, Space
 from deskraft.statemachine.state import State
 from deskraft.wire.names import NameIndex, name_key, seat_ids_for
 
@@ -49,6 +51,30 @@ def named_seats(
         derived.append(label)
     fresh = map(Seat, seat_ids_for(derived, (*taken, *explicit_ids)), derived)
     return [next(fresh) if body.id is UNSET else Seat(body.id, body.label or body.id) for body in bodies]
+
+
+def refuse_restored_namesakes(state: State, command: PutSeat | ChangeSeats) -> None:
+    """Raise `ApiError` if the command restores a retired seat whose name another seat has taken."""
+    if isinstance(command, PutSeat):
+        space_id, seats, gone = command.details.space_id, [command.details], set()
+    else:
+        space_id, seats, gone = command.space_id, [*command.changed, *command.added], set(command.deleted)
+    restored = [
+        seat
+        for seat in seats
+        if not seat.retired and (stored := state.spaces.details_of(space_id, seat.seat_id)) and stored.retired
+    ]
+    if not restored:
+        return
+    labels = state.spaces.labels_of(state.spaces.by_id[space_id]) | {
+        seat.seat_id: seat.label for seat in seats
+    }
+    gone.update(seat.seat_id for seat in seats if seat.retired)
+    counts = Counter(name_key(label) for seat_id, label in labels.items() if seat_id not in gone)
+    for seat in restored:
+        if counts[name_key(seat.label)] > 1:
+            detail = f"Another seat is called {seat.label} now. Restore this one under another label."
+            raise ApiError("seat-exists", detail)
 
 
 def seat_matches(space: Space, typed: str) -> list[str]:

@@ -23,6 +23,7 @@ from deskraft.api.core.views.serializers import is_retired, space_etag, space_vi
 from deskraft.api.spaces.spaces.availability import ALL_SEATS, DayPages, Wanted
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
+from deskraft.api.spaces.spaces.zones import zone_spellings
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.limits import MAX_CONDITIONS
@@ -30,7 +31,8 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Attribute, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
-from deskraft.wire.spaces import AvailabilityView, OutageView, SpacesView, SpaceView
+from deskraft.wire.bookings import OutageView
+from deskraft.wire.spaces import AvailabilityView, SpacesView, SpaceView
 
 ATTRIBUTES: tuple[Attribute, ...] = get_args(Attribute)
 SEATS_A_TURN = 2_000
@@ -101,7 +103,8 @@ def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
         conditions = conditions_of(state.spaces.rules.get(space.id), query.get("fields", ()))
     except NoSuchConditionError as error:
         raise parameter_error("fields", str(error)) from None
-    return Wanted(query.get("zone", ""), query.get("attributes", ()), conditions)
+    zone = zone_spellings(state, space.id).of(query["zone"]) or query["zone"] if "zone" in query else ""
+    return Wanted(zone, query.get("attributes", ()), conditions)
 
 
 @ROUTES.get(

@@ -105,11 +105,22 @@ FieldValues = Annotated[
         examples=[{"standing": True, "screen": 27}],
     ),
 ]
+OpenClosed = Annotated[
+    bool, Meta(description="Also open the closed days in a range: holidays, closures and closed weekdays.")
+]
+RulesOf = Annotated[
+    str,
+    Meta(
+        max_length=MAX_TITLE_CHARACTERS,
+        description="If zones with different rules get one new name: the zone whose rules it gets. By default, "
+        "the zone with rules that brings the most seats.",
+    ),
+]
 AffectedToken = Annotated[
     str,
     Meta(
         max_length=64,
-        description="The `token` of the list of affected bookings that you reviewed; empty if there is none.",
+        description="The `token` of the effects that you reviewed; empty if there is none.",
     ),
 ]
 
@@ -293,13 +304,18 @@ class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
 
 
 class DaysBody(ConsentBody, frozen=True, omit_defaults=True, kw_only=True):
-    """Local dates that are closed, have special hours, or return to the usual hours. Replaces earlier settings for them."""
+    """Local dates that are closed, have special hours, or return to the usual hours."""
 
     first: Date
     last: Annotated[Date | None, Meta(description="The last date of the range. Defaults to `first`.")] = None
     opens: Clock | None = None
     closes: Clock | None = None
     usual: Annotated[bool, Meta(description="Return to the usual weekly hours.")] = False
+    holiday: Annotated[
+        bool,
+        Meta(description="The closed dates are holidays, which stay when a range around them is restored."),
+    ] = False
+    open_closed: OpenClosed = False
 
 
 class OutageBody(Body, frozen=True, omit_defaults=True):
@@ -348,3 +364,4 @@ class SeatChangesBody(ConsentBody, frozen=True, omit_defaults=True):
         tuple[Title, ...],
         Meta(max_length=MAX_SEATS_PER_SPACE, description="The ids or names of the seats to delete."),
     ] = ()
+    rules_of: RulesOf | None = None

@@ -56,3 +56,11 @@ export function editSender(read, send) {
     return result;
   };
 }
+
+/** Merge lists of records as `merged` does, matching the records by their field `key`. */
+export function mergedBy(key, loaded, edited, stored) {
+  const byKey = (list) => Object.fromEntries(list.map((record) => [`:${record[key]}`, record]));
+  const records = merged(byKey(loaded), byKey(edited), byKey(stored));
+  const keys = new Set([...edited, ...stored].map((record) => `:${record[key]}`));
+  return [...keys].map((name) => records[name]).filter(Boolean);
+}

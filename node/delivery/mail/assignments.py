@@ -6,11 +6,14 @@ from datetime import date
 from typing import NamedTuple
 
 from deskraft.node.delivery.icalendar import label_of
-from deskraft.node.delivery.localization import Language, dates, weekdays
+from deskraft.node.delivery.localization import Language, Reader, dates, weekdays
 from deskraft.node.delivery.mail.content import Fact, MailContent, plain
+from deskraft.node.delivery.mail.disruptions import closure_rows, outage_row
+from deskraft.node.delivery.mail.wording import WORDS
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
     NO_END,
+    AssignmentAffected,
     AssignmentChange,
     AssignmentChanged,
 )
@@ -28,6 +31,10 @@ class _Words(NamedTuple):
     every_day: str
     no_end: str
     hint: str
+    affected: str
+    closure: str
+    outage: str
+    still_assigned: str
 
 
 _WORDS: dict[Language, _Words] = {
@@ -47,6 +54,10 @@ _WORDS: dict[Language, _Words] = {
         every_day="Every day",
         no_end="No end date",
         hint="When you are away, you can give days to others in “My bookings”.",
+        affected="Please check your fixed desk: {place}",
+        closure="The space will be closed, or have shorter hours, on days of your fixed desk.",
+        outage="Your fixed desk will be out of service. You can book another desk for that time.",
+        still_assigned="The desk stays assigned to you.",
     ),
     "ru": _Words(
         changes={
@@ -64,6 +75,10 @@ _WORDS: dict[Language, _Words] = {
         every_day="Каждый день",
         no_end="Бессрочно",
         hint="Если вас не будет, отдайте эти дни другим в разделе «Мои брони».",
+        affected="Проверьте закреплённое место: {place}",
+        closure="В дни, на которые за вами закреплено место, коворкинг будет закрыт или сократит часы работы.",
+        outage="Ваше закреплённое место будет недоступно. На это время можно забронировать другое.",
+        still_assigned="Место остаётся закреплённым за вами.",
     ),
 }  # fmt: skip
 
@@ -88,3 +103,19 @@ def assignment_email(event: AssignmentChanged, state: State, language: Language)
     subject, opening = texts.changes[event.what]
     remarks = (texts.hint,) if event.what == "created" else ()
     return MailContent(language, subject.format(place=location), opening, tuple(facts), remarks=remarks)
+
+
+def disruption_email(event: AssignmentAffected, state: State, reader: Reader) -> MailContent:
+    """Build the email about a closure or an outage that takes time from a fixed desk."""
+    texts, desk = _WORDS[reader.language], event.assignment
+    space = state.spaces.by_id[desk.space_id]
+    location = plain(f"{space.name}, {label_of(state, desk.space_id, desk.seat_id)}")
+    if event.outage is None:
+        opening, rows = texts.closure, closure_rows(state, reader, space, *event.days)
+    else:
+        opening, rows = texts.outage, [outage_row(reader, space, event.outage)]
+    if event.reason:
+        rows.append((WORDS[reader.language].reason, plain(event.reason)))
+    facts = (Fact(texts.place, location), *(Fact(*row) for row in rows))
+    subject = texts.affected.format(place=location)
+    return MailContent(reader.language, subject, opening, facts, remarks=(texts.still_assigned,))

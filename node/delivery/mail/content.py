@@ -22,6 +22,7 @@ from urllib.parse import urljoin
 from deskraft.node.delivery import localization
 from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.delivery.localization import Language, Reader
+from deskraft.node.delivery.mail.disruptions import Cause, cause_of
 from deskraft.node.delivery.mail.schedule import schedule_of, zone_of
 from deskraft.node.delivery.mail.templates import filled, filled_lines
 from deskraft.node.delivery.mail.wording import ROOM_WORDS, WORDS, Words
@@ -145,12 +146,7 @@ def about(event: Event, state: State, reader: Reader, dates: Sequence[Booking] =
         case BookingReleased():
             return email("released", *texts.released)
         case BookingAffected(reason=reason):
-            return email(
-                "affected",
-                *texts.affected,
-                reason=reason,
-                remarks=(texts.still_valid,),
-            )
+            return _affected(state, reader, dates, reason)
         case SeriesEnding():
             return _running_out(event, state, reader)
         case ColleagueBooked():
@@ -166,6 +162,19 @@ def about(event: Event, state: State, reader: Reader, dates: Sequence[Booking] =
             )
         case _:
             return None
+
+
+def _affected(state: State, reader: Reader, dates: Sequence[Booking], reason: str) -> MailContent:
+    """Build the email about kept bookings that cannot be used as booked, with the cause and the new hours."""
+    texts = _words_for(state, reader, dates[0])
+    subject, opening = texts.affected
+    cause = cause_of(state, reader, dates) or Cause(opening, [], "")
+    opening = cause.opening.format(seat=_named(state, reader, dates)[0])
+    remarks = (texts.still_valid,)
+    email = _email(
+        state, reader, dates, "affected", subject, opening, reason=reason or cause.reason, remarks=remarks
+    )
+    return replace(email, facts=(*email.facts, *(Fact(*row) for row in cause.rows)))
 
 
 def is_restored(state: State, booking: Booking) -> bool:

@@ -25,6 +25,7 @@ from deskraft.node.delivery.mail.content import (
     with_address,
     with_series,
 )
+from deskraft.node.delivery.mail.disruptions import cause_of
 from deskraft.node.delivery.mail.itip import CalendarPart, SeriesPart
 from deskraft.node.delivery.mail.mailboxes import (
     attended_dates,
@@ -287,11 +288,12 @@ def _alert(
     else:
         summary, facts = _summary(state, reader, first, title_of(state, first[0]), reader_id)
         subject, opening = texts.affected
+        cause = cause_of(state, reader, first)
         email = MailContent(
             reader.language,
             subject.format(what=summary),
             opening,
-            facts + reason,
+            (*facts, *reason, *(Fact(*row) for row in (cause.rows if cause else ()))),
             not_me=opt_out,
             booking_id=first[0].id,
         )

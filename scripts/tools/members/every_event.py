@@ -33,7 +33,12 @@ from deskraft.statemachine.accounts.users.model import (
     UserUnblocked,
 )
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
-from deskraft.statemachine.booking.assignments.model import NO_END, Assignment, AssignmentChanged
+from deskraft.statemachine.booking.assignments.model import (
+    NO_END,
+    Assignment,
+    AssignmentAffected,
+    AssignmentChanged,
+)
 from deskraft.statemachine.booking.bookings.model import (
     Booking,
     BookingAffected,
@@ -134,6 +139,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     WaitingBegun(_WAITER, AT_MS),
     WaiterPromoted(_WAITER, _BOOKING, AT_MS),
     WaitingEnded(_WAITER, "expired", AT_MS),
+    AssignmentAffected(_ASSIGNMENT, (739_964, 739_968), None, "Repairs", AT_MS),
     AssignmentChanged("released", _ASSIGNMENT, "ann", AT_MS, ((739_964, 739_968),)),
     SpaceCreated(_SPACE, AT_MS),
     SpaceRevised(_SPACE, SpaceRules("hq", policy=Policy(horizon_days=30)), "root", AT_MS),

@@ -16,7 +16,6 @@ from deskraft.api.spaces.imports import schemas
 from deskraft.api.spaces.imports.reader.decoding import ENCODINGS
 from deskraft.api.spaces.imports.reader.table import DATE_FIELDS
 from deskraft.api.spaces.imports.reader.times import ORDERS
-from deskraft.api.spaces.spaces.closures import MAX_SPECIAL_LENGTH_DAYS
 from deskraft.node.delivery import brand
 from deskraft.node.delivery.mail import templates
 from deskraft.statemachine import limits
@@ -85,7 +84,6 @@ _FOR_ADMINISTRATORS: Facts = {
     "MAX_PLAN_SIZE": limits.MAX_PLAN_SIZE,
     "MAX_PROOF_BITS": limits.MAX_PROOF_BITS,
     "MAX_SEATS": limits.MAX_SEATS_PER_SPACE,
-    "MAX_SPECIAL_LENGTH_DAYS": MAX_SPECIAL_LENGTH_DAYS,
     "PICTURE_PART_BYTES": limits.MAX_PICTURE_BYTES,
     "REGISTRATION_MODES": get_args(Registration),
     "WORDMARK_RATIO": brand.WORDMARK_RATIO,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -67,6 +67,19 @@ def offer_freed(
     context.work += len(waitlist.by_id)
     details = tables.spaces.details_of(space_id, seat_id) or SeatDetails(space_id, seat_id, seat_id)
     offer_seats(tables, context, space_id, [(details, [(start_cell, end_cell)])])
+
+
+def ended_by(tables: Tables, space_id: str, seats: Sequence[SeatDetails] | None) -> list[Assignment]:
+    """Return the assignments that `follow_space` would end after a change of these seats. None means that the space retires."""
+    store = tables.assignments
+    lost_ids = {seat.seat_id for seat in seats or () if seat.retired or seat.kind == "room"}
+    if seats is not None and not lost_ids:
+        return []
+    return [
+        desk
+        for desk in store.of_space(space_id)
+        if (seats is None or desk.seat_id in lost_ids) and not store.is_over(desk, tables.now_ms)
+    ]
 
 
 def follow_space(tables: Tables, context: ApplyContext, space_id: str, actor_id: str) -> None:

@@ -6,7 +6,7 @@ from typing import Literal
 
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import Record
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Offsets
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Offsets, Outage
 
 NO_END = 3_652_059  # The date ordinal of 9999-12-31.
 EVERY_WEEKDAY = 0b111_1111  # A weekday mask; bit 0 is Monday.
@@ -113,5 +113,19 @@ class AssignmentChanged(Record, frozen=True, tag="assignment-changed"):
     days: DayRanges = ()
 
 
+class AssignmentAffected(Record, frozen=True, tag="assignment-affected"):
+    """A closure, shorter hours or an outage takes time from a fixed desk, which stays assigned. A holder gets one event for a
+    change.
+
+    In the stored record, `days` holds the first and the last date that lose time, and `assignment` omits its released dates.
+    """
+
+    assignment: Assignment
+    days: tuple[int, int]
+    outage: Outage | None
+    reason: str
+    at_ms: int
+
+
 AssignmentCommand = AssignSeat | EndAssignment | ReleaseDays | ReclaimDays | ImportAssignments
-AssignmentEvent = AssignmentChanged
+AssignmentEvent = AssignmentChanged | AssignmentAffected

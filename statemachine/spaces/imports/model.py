@@ -7,7 +7,7 @@ from deskraft.statemachine.accounts.users.model import Listing
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.record import Record
-from deskraft.statemachine.spaces.spaces.model import SeatDetails
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, ZoneRenaming
 
 
 class Imported(Record, frozen=True, tag="imported"):
@@ -26,6 +26,7 @@ class SeatsOfSpace(Record, frozen=True):
     space_id: str
     base_revision: str
     seats: tuple[SeatDetails, ...]
+    renaming: ZoneRenaming | None = None
 
 
 class NewPerson(Record, frozen=True):

@@ -69,11 +69,13 @@ from deskraft.statemachine.spaces.imports.model import (
     ImportSeats,
     JobPart,
     NewPerson,
+    SeatsOfSpace,
 )
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, seat_name
 from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_valid, freed_by, rules_of
 from deskraft.statemachine.spaces.spaces.seat_fields import are_values_valid
+from deskraft.statemachine.spaces.spaces.zones import is_renaming_valid, renamed
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id, is_text, is_user_valid
 
@@ -334,8 +336,10 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
             return context.refuse("unknown-space")
         if part.base_revision != space.revision:
             return context.refuse("rules-changed")
-        fields = rules_of(tables, space.id).seat_fields
-        if not all(are_values_valid(fields, details.values) for details in part.seats):
+        rules = rules_of(tables, space.id)
+        if not all(are_values_valid(rules.seat_fields, details.values) for details in part.seats):
+            return context.refuse("malformed")
+        if not is_renaming_valid(tables, rules, part.renaming):
             return context.refuse("malformed")
     results = check_seat_rows(tables, command)
     position = len(context.events)
@@ -349,7 +353,7 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
             ]
             at += len(part.seats)
             if fresh:
-                _put_seats(tables, context, actor_id, part.space_id, fresh)
+                _put_seats(tables, context, actor_id, part, fresh)
     return _record_import(tables, context, actor_id, "seats-imported", position, results)
 
 
@@ -393,9 +397,10 @@ def _is_listed(tables: Tables, details: SeatDetails) -> bool:
 
 
 def _put_seats(
-    tables: Tables, context: ApplyContext, actor_id: str, space_id: str, seats: list[SeatDetails]
+    tables: Tables, context: ApplyContext, actor_id: str, part: SeatsOfSpace, seats: list[SeatDetails]
 ) -> None:
     """Store the imported seats in a single revision of the space, and emit an event for each seat."""
+    space_id = part.space_id
     before = tables.spaces.by_id[space_id]
     labels = {seat.id: seat.label for seat in before.seats}
     freed = [(details, freed_by(tables, details, listed=details.seat_id in labels)) for details in seats]
@@ -407,7 +412,7 @@ def _put_seats(
     record_losses(tables, context.now_ms, space_id, {details.seat_id for details in seats})
     tables.note_new_seats(space_id, (details.seat_id for details in seats))
     tables.put_space(space)
-    tables.spaces.put_rules(rules_of(tables, space_id))
+    tables.spaces.put_rules(renamed(rules_of(tables, space_id), part.renaming))
     for details in seats:
         tables.put_seat_details(details)
     rebase_waiters(tables, context, before)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from deskraft.statemachine.record import Record
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent, SeatDetails
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, SeatDetails, ZoneRenaming
 
 
 class NeverBooked(Record, frozen=True):
@@ -22,6 +22,7 @@ class ChangeSeats(Record, frozen=True, tag=250):
     changed: tuple[SeatDetails, ...]
     deleted: tuple[str, ...]
     consent: ChangeConsent
+    renaming: ZoneRenaming | None = None
 
 
 class DeleteSpace(Record, frozen=True, tag=251):

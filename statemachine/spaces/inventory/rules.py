@@ -26,6 +26,7 @@ from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces import rules as spaces
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, SpaceChange
 from deskraft.statemachine.spaces.spaces.seat_fields import are_values_valid
+from deskraft.statemachine.spaces.spaces.zones import is_renaming_valid, renamed
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -42,7 +43,8 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse(code)
     touched = [] if command.consent.review else affected_by_seats(tables, command, context.now_ms)
     context.work += len(touched)
-    refusal = spaces.refusal_of_consent(context, touched, command.consent)
+    ended = spaces.desks_to_confirm(tables, before.id, command.changed)
+    refusal = spaces.refusal_of_consent(context, touched, command.consent, ended)
     if refusal is not None:
         return refusal
     position = len(context.events)
@@ -153,7 +155,7 @@ def _store(tables: Tables, context: ApplyContext, actor: str, before: Space, com
     for details in upserts:
         tables.put_seat_details(details)
     tables.put_space(replace(before, seats=seats, revision=context.revision))
-    tables.spaces.put_rules(spaces.rules_of(tables, before.id))
+    tables.spaces.put_rules(renamed(spaces.rules_of(tables, before.id), command.renaming))
     for seat_id in command.deleted:
         deleted_details = tables.spaces.details_of(before.id, seat_id)
         tables.drop_seat(before.id, seat_id)
@@ -169,14 +171,15 @@ def _is_valid(tables: Tables, command: ChangeSeats) -> bool:
     """Return whether the command is well formed: it changes at least one seat, lists each seat once, and has valid details."""
     upserts = (*command.added, *command.changed)
     count = len(upserts) + len(command.deleted)
-    fields = spaces.rules_of(tables, command.space_id).seat_fields
+    rules = spaces.rules_of(tables, command.space_id)
     return (
         0 < count <= 2 * MAX_SEATS_PER_SPACE
         and len({*command.deleted, *(details.seat_id for details in upserts)}) == count
+        and is_renaming_valid(tables, rules, command.renaming)
         and all(
             details.space_id == command.space_id
             and spaces.are_details_valid(details)
-            and are_values_valid(fields, details.values)
+            and are_values_valid(rules.seat_fields, details.values)
             and _adds_no_outage(tables, details)
             for details in upserts
         )

@@ -18,6 +18,7 @@ from deskraft.statemachine.spaces.spaces.seat_fields import FieldValue, SeatFiel
 DAYS_OF_WEEK = 7
 Attribute = Literal["monitor", "window", "quiet", "accessible"]
 OnAffected = Literal["keep", "cancel"]
+DaysKind = Literal["", "holiday", "closure", "period"]
 # A time zone, as (first cell, UTC offset in cells) pairs. The pairs are sorted, and the first begins at cell 0.
 Offsets = tuple[tuple[int, int], ...]
 
@@ -66,13 +67,21 @@ NO_POLICY = Policy()
 class SpecialDays(Record, frozen=True):
     """An inclusive range of local dates whose opening hours override the weekly hours.
 
-    Dates are ordinals (`date.toordinal`): 1 is 0001-01-01.
+    Dates are ordinals (`date.toordinal`): 1 is 0001-01-01. `kind` says what the dates are: a `holiday`, a `closure`, or a
+    `period` of special hours, of which closed days may have left a single date. It is empty for a date with its own hours,
+    and in rows from before rules version 11.
     """
 
     first_day: int
     last_day: int
     hours: Hours
     reason: str
+    kind: DaysKind = ""
+
+    @property
+    def is_holiday(self) -> bool:
+        """Whether the dates stay closed when a range around them is restored. A closed row without a kind counts."""
+        return self.hours.closed and self.kind != "closure"
 
 
 class ZoneRules(Record, frozen=True):
@@ -89,6 +98,13 @@ class ZoneRules(Record, frozen=True):
     hidden: bool = False
     approval_minutes: int = 0
     passes_required: bool = False
+
+
+class ZoneRenaming(Record, frozen=True):
+    """The rules that new zone names inherit, and the names of the emptied zones whose rules go away."""
+
+    inherited: tuple[ZoneRules, ...]
+    emptied: tuple[str, ...]
 
 
 class GroupPolicy(Record, frozen=True):
@@ -303,7 +319,7 @@ class PendingChange(Record, frozen=True):
 class ChangeConsent(Record, frozen=True):
     """The caller's consent to keep or cancel the bookings that a change affects.
 
-    `token` identifies the list of bookings that the caller saw, and is empty for an empty list. If the actual list differs, the
+    `token` identifies the bookings and the ending fixed desks that the caller saw, and is empty for none. If the actual list differs, the
     change is refused. With a `review`, the token is compared with the review's token, and later log entries keep or cancel the
     bookings.
     """
@@ -351,6 +367,7 @@ class PutSeat(Record, frozen=True, tag=10):
     new: bool
     details: SeatDetails
     consent: ChangeConsent
+    renaming: ZoneRenaming | None = None
 
 
 class SpaceCreated(Record, frozen=True, tag="space-created"):

@@ -13,6 +13,9 @@ command is refused (`affected-changed`), so no booking is affected without revie
 kept, valid to their end, or cancelled, each with an event that gives the reason. For a large change, later log entries do that
 (`pending.py`), so no number of bookings can prevent a change.
 
+**Fixed desks.** The token also covers the fixed desks that a change ends. A closure or an outage ends none and needs no
+consent for them; their holders are notified (`assignments/disruptions.py`).
+
 Overlap is not checked, because these rules claim no cells.
 """
 
@@ -31,7 +34,9 @@ from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive.sweep import start_retention
 from deskraft.statemachine.booking.approval.closures import mark_closed
+from deskraft.statemachine.booking.assignments import disruptions
 from deskraft.statemachine.booking.assignments import ending as assignments
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.lost_time import record_losses
@@ -52,7 +57,6 @@ from deskraft.statemachine.limits import (
     MAX_CELL,
     MAX_CLOSING_RANGES,
     MAX_DAY_PARTS,
-    MAX_GROUPS,
     MAX_HISTORY_MONTHS,
     MAX_ID_CHARS,
     MAX_OUTAGES,
@@ -65,7 +69,6 @@ from deskraft.statemachine.limits import (
     MAX_SPACES,
     MAX_SPECIAL_DAYS,
     MAX_TEXT_CHARS,
-    MAX_ZONES,
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -83,6 +86,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     Hours,
     Limit,
     NewSpace,
+    Outage,
     PutSeat,
     ReviseSpace,
     Seat,
@@ -94,11 +98,11 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceRevised,
     SpaceRules,
     Timetable,
-    ZoneRules,
     named_groups,
     seat_name,
 )
 from deskraft.statemachine.spaces.spaces.seat_fields import are_fields_valid, are_values_valid, fitting
+from deskraft.statemachine.spaces.spaces.zones import are_zones_valid, is_renaming_valid, renamed
 from deskraft.statemachine.spaces.time_zones.rules import record_offsets
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id, is_text
@@ -156,7 +160,8 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     touched = [] if command.consent.review else affected_by_revision(tables, command, context.now_ms)
     if touched is None:
         return context.refuse("rules-changed")
-    refusal = refusal_of_consent(context, touched, command.consent)
+    ended = desks_to_confirm(tables, before.id, None if command.rules.retired else ())
+    refusal = refusal_of_consent(context, touched, command.consent, ended)
     if refusal is not None:
         return refusal
     opens, closes = _span_of(command.rules.week, before)
@@ -195,6 +200,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     )
     resolve_affected(tables, context, actor, touched, command.consent)
     serve_all(tables, context, eligible)
+    disruptions.announce_closure(tables, context, before, old_rules, command.consent.reason)
     affected, cancelled = counts_of(touched, command.consent)
     detail = describe(affected, cancelled, command.consent.reason)
     audit.record(tables, context.index, position, actor, action, space.id, detail)
@@ -221,6 +227,8 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         rules_of(tables, space.id).seat_fields, details.values
     ):
         return context.refuse("malformed")
+    if not is_renaming_valid(tables, rules_of(tables, space.id), command.renaming):
+        return context.refuse("malformed")
     seat_exists = tables.occupancy.seat(space.id, details.seat_id) is not None
     if command.new and seat_exists:
         return context.refuse("seat-exists")
@@ -229,25 +237,28 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     if command.new and sum(1 for _ in tables.occupancy.seat_ids(space.id)) >= MAX_SEATS_PER_SPACE:
         return context.refuse("too-many-seats")
     touched = [] if command.consent.review else affected_by_seat(tables, details, context.now_ms)
-    refusal = refusal_of_consent(context, touched, command.consent)
+    ended = desks_to_confirm(tables, space.id, (details,))
+    refusal = refusal_of_consent(context, touched, command.consent, ended)
     if refusal is not None:
         return refusal
     listed = any(seat.id == details.seat_id for seat in space.seats)
     freed = freed_by(tables, details, listed=listed)
     revised = replace(space, seats=_seats_with(space.seats, details), revision=context.revision)
     lost = _lost_by_seat(tables, details)
+    outages = new_outages(tables, details)
     shrunk = (details.seat_id,) if rooms.shrinks(tables, details) else ()
     record_losses(tables, context.now_ms, space.id, {details.seat_id})
     tables.note_new_seats(space.id, [details.seat_id])
     tables.put_space(revised)
     # Store the space's rules, so that bookings leave the fast path and check the seat's details.
-    tables.spaces.put_rules(rules_of(tables, space.id))
+    tables.spaces.put_rules(renamed(rules_of(tables, space.id), command.renaming))
     tables.put_seat_details(details)
     rebase_waiters(tables, context, space)
     pending.announce_names(tables, context, space)
     pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost, shrunk=shrunk)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
     resolve_affected(tables, context, actor, touched, command.consent)
+    disruptions.announce_outages(tables, context, details, outages, command.consent.reason)
     offer_seats(tables, context, space.id, [(details, freed)])
     if details.retired or details.kind or details.outages:
         assignments.follow_space(tables, context, space.id, actor)
@@ -355,6 +366,20 @@ def _lost_by_seat(tables: Tables, details: SeatDetails) -> Ranges:
     return without(_ranges_of(details), _ranges_of(before) if before is not None else [])
 
 
+def new_outages(tables: Tables, details: SeatDetails) -> list[Outage]:
+    """Return the outages of the new details that take the seat out of service for more time than before."""
+    before = tables.spaces.details_of(details.space_id, details.seat_id)
+    stored = [] if before is None else _ranges_of(before)
+    return [outage for outage in details.outages if without([(outage.start_cell, outage.end_cell)], stored)]
+
+
+def desks_to_confirm(tables: Tables, space_id: str, seats: Sequence[SeatDetails] | None) -> list[Assignment]:
+    """Return the fixed desks whose end needs consent. `seats` are the changed seats, or None if the space retires."""
+    if tables.version < gates.DESK_ENDS_BY_CONSENT:
+        return []
+    return assignments.ended_by(tables, space_id, seats)
+
+
 def live_bookings_of_seat(tables: Tables, space_id: str, seat_id: str, now_ms: int) -> list[Booking]:
     """Return the live bookings of a seat that have not ended."""
     days = tables.bookings.live_by_seat.get(seat_name(space_id, seat_id), {})
@@ -374,6 +399,14 @@ def token_of(touched: Sequence[Booking]) -> str:
     for booking in touched:
         chain.update(f"{booking.id} {booking.revision}\n".encode())
     return chain.hexdigest()
+
+
+def token_with(token: str, subjects: Sequence[str]) -> str:
+    """Return a token that also covers `subjects`, such as the ids of fixed desks. Without any, return `token`."""
+    if not subjects:
+        return token
+    text = "\n".join((token, *sorted(subjects)))
+    return blake2b(text.encode(), digest_size=TOKEN_BYTES, person=_TOKEN_PERSON).hexdigest()
 
 
 def without(ranges: Ranges, taken: Ranges) -> list[tuple[int, int]]:
@@ -434,12 +467,14 @@ def refusal_of_maker(
 
 
 def refusal_of_consent(
-    context: ApplyContext, touched: list[Booking], consent: ChangeConsent
+    context: ApplyContext, touched: list[Booking], consent: ChangeConsent, ended: Sequence[Assignment] = ()
 ) -> Outcome | None:
-    """Return a refusal if the affected bookings differ from those that the caller saw, or if there are too many."""
+    """Return a refusal if the affected bookings or the ending fixed desks are not those that the caller saw, or too many."""
     affected = consent.review or Affected(len(touched), token_of(touched))
-    if affected.token != consent.token:
-        return context.refuse("affected-changed", details=Affected(affected.count, affected.token))
+    context.work += len(ended)
+    token = token_with(affected.token, [desk.id for desk in ended])
+    if token != consent.token:
+        return context.refuse("affected-changed", details=Affected(affected.count + len(ended), token))
     if len(touched) > MAX_AFFECTED:
         return context.refuse("too-many-affected", details=Limit(MAX_AFFECTED))
     return None
@@ -554,9 +589,7 @@ def _is_revision_valid(command: ReviseSpace) -> bool:
             is_policy_valid(group_policy.policy) and not group_policy.policy.one_seat_everywhere
             for group_policy in rules.group_policies
         )
-        and len(rules.zones) <= MAX_ZONES
-        and all(_is_zone_valid(zone) for zone in rules.zones)
-        and all(earlier.zone < later.zone for earlier, later in pairwise(rules.zones))
+        and are_zones_valid(rules.zones)
         and len(rules.day_parts) <= MAX_DAY_PARTS
         and len({part.name for part in rules.day_parts}) == len(rules.day_parts)
         and all(_is_part_valid(part) for part in rules.day_parts)
@@ -565,17 +598,6 @@ def _is_revision_valid(command: ReviseSpace) -> bool:
         and _are_ranges(command.closing)
         and are_windows_valid(command.windows)
         and all(map(are_offsets_valid, command.offsets or ()))
-    )
-
-
-def _is_zone_valid(zone: ZoneRules) -> bool:
-    return (
-        _is_text(zone.zone)
-        and bool(zone.groups or zone.approval_minutes or zone.passes_required)
-        and len(zone.groups) <= MAX_GROUPS
-        and list(zone.groups) == sorted(set(zone.groups))
-        and 0 <= zone.release_minutes <= MAX_CELL
-        and 0 <= zone.approval_minutes <= MAX_CELL
     )
 
 

@@ -232,7 +232,10 @@ async def test_desk_assignment_follows_time_zone_change_and_ends_when_seat_is_re
     await expect_problem(await node.delete(HQ + "/seats/A1", admin), 409, "in-use")
     await expect_ok(await node.patch(HQ, {"timezone": "America/Los_Angeles"}, admin))
     assert (await office.states(), await office.states(WEDNESDAY)) == ({"taken"}, {"free"})
-    await expect_ok(await node.patch(HQ + "/seats/A1", {"retired": True}, admin))
+    preview = await expect_ok(await node.patch(HQ + "/seats/A1?dry_run=true", {"retired": True}, admin))
+    await expect_ok(
+        await node.patch(HQ + "/seats/A1", {"retired": True, "affected_token": preview["token"]}, admin)
+    )
     assert (await office.read(ASSIGNMENTS, admin))["items"] == []
 
 

@@ -54,7 +54,7 @@ async def test_seat_can_be_booked_by_name(node, admin, asked, expected):
 
 @pytest.mark.parametrize("most_at_once", [0, 10])
 async def test_bulk_seat_change_is_atomic(node, admin, monkeypatch, most_at_once):
-    monkeypatch.setattr("deskraft.api.spaces.spaces.admin.MAX_AFFECTED", most_at_once)
+    monkeypatch.setattr("deskraft.api.spaces.spaces.changes.MAX_AFFECTED", most_at_once)
     await expect_ok(await post_booking(node, admin, space_id="ofis-na-neve", seat_id="V7"), 201)
     await expect_ok(await post_booking(node, admin, space_id="ofis-na-neve"), 201)
     path, before = NEVA + "/seat-changes", await seats(node)

@@ -70,7 +70,7 @@ async def test_space_update_cancels_affected_booking_as_far_ahead_as_year_2100(n
 async def test_space_update_affecting_many_bookings_cancels_them_over_several_log_entries(
     node: Node, monkeypatch: pytest.MonkeyPatch, path: str, change: dict[str, Any]
 ) -> None:
-    monkeypatch.setattr("deskraft.api.spaces.spaces.admin.MAX_AFFECTED", 3)
+    monkeypatch.setattr("deskraft.api.spaces.spaces.changes.MAX_AFFECTED", 3)
     monkeypatch.setattr("deskraft.statemachine.spaces.spaces.rules.MAX_AFFECTED", 3)
     monkeypatch.setattr("deskraft.statemachine.budget.ENTRY_WORK", 150)
     alice = await node.user()
@@ -86,7 +86,7 @@ async def test_space_update_affecting_many_bookings_cancels_them_over_several_lo
 async def test_booking_made_after_space_update_is_not_cancelled_by_its_deferred_cleanup(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("deskraft.api.spaces.spaces.admin.MAX_AFFECTED", 3)
+    monkeypatch.setattr("deskraft.api.spaces.spaces.changes.MAX_AFFECTED", 3)
     monkeypatch.setattr("deskraft.statemachine.budget.ENTRY_WORK", 150)
     alice = await node.user()
     await expect_ok(

@@ -196,6 +196,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "hours": f"hours, opening hours, часы, часы работы, время работы, режим работы, öffnungszeiten, öffnungszeit, {_TIME}",
         "reason": f"reason, name, holiday, причина, название, праздник, grund, anlass, feiertag, bezeichnung, {_NOTE}, "
         "description, описание, beschreibung",
+        "kind": "kind, вид, art",
         "status": _STATUS,
         "active": _ACTIVE,
         "cancelled": _CANCELLED,

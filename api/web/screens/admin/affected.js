@@ -29,7 +29,7 @@ export function askAboutAffected({
     .../** @type {any} */ (parts),
     content: [
       before,
-      el("p", { class: "admin-touched", data: { count }, text: sentence }),
+      sentence && el("p", { class: "admin-touched", data: { count }, text: sentence }),
       count > 0 && question,
     ],
     work: () => ({

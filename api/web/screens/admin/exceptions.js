@@ -2,6 +2,7 @@
 
 import { rowButton } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
+import { merged } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { filled } from "../../lib/requests.js";
 import {
@@ -24,12 +25,16 @@ import { numberSetting, switchSetting, UNITS } from "./sentences.js";
  * returns a Map of the last loaded values by key. `edit(row, value)` resolves with the new value, null to remove it, or
  * undefined to cancel.
  *
- * `read()` returns `stored()` overlaid with the draft. This preserves another administrator's changes to other rows,
+ * `read()` returns `stored()` overlaid with the draft. This preserves another administrator's changes to other fields,
  * and the order, which sets the priority for a user in two groups. `refresh()` updates the rows' descriptions.
  */
 function draftList({ kind, rows, stored, describe, edit }) {
   const draft = new Map();
-  const read = () => new Map([...new Map([...stored(), ...draft])].filter(([, value]) => value));
+  const loaded = new Map(); // the stored value from which each draft began
+  const edited = () =>
+    [...draft].map(([key, value]) => [key, merged(loaded.get(key), value, stored().get(key))]);
+  const read = () =>
+    new Map([...new Map([...stored(), .../** @type {any[]} */ (edited())])].filter(([, value]) => value));
   // A hidden input mirrors the draft, so that the form detects unsaved changes.
   const noted = el("input", { type: "hidden", value: JSON.stringify([...read()]) });
   const texts = new Map(rows.map(({ key }) => [key, el("span")]));
@@ -42,6 +47,7 @@ function draftList({ kind, rows, stored, describe, edit }) {
     const open = async () => {
       const value = await edit(row, read().get(row.key));
       if (value === undefined) return;
+      loaded.set(row.key, stored().get(row.key));
       draft.set(row.key, value);
       refresh();
       noted.value = JSON.stringify([...read()]);
@@ -90,9 +96,10 @@ async function promptForZone(zone, known, groups) {
     ],
     work: async () => ({
       zone,
-      groups: chosen(),
-      ...(chosen().length ? { release_minutes: release.read(), hidden: hidden.read() } : {}),
-      approval_minutes: approval.read(),
+      groups: chosen().map(({ id, name }) => ({ id, name })),
+      release_minutes: (chosen().length && release.read()) || 0,
+      hidden: chosen().length > 0 && hidden.read(),
+      approval_minutes: approval.read() || 0,
       passes_required: passes.read(),
     }),
   });

@@ -55,7 +55,6 @@ export const MAX_PICTURE_SIDE = 8192;
 export const MAX_PLAN_SIZE = 100000000;
 export const MAX_PROOF_BITS = 22;
 export const MAX_SEATS = 1000;
-export const MAX_SPECIAL_LENGTH_DAYS = 400;
 export const PICTURE_PART_BYTES = 196608;
 export const REGISTRATION_MODES = ["open", "invitation", "domain", "closed"];
 export const WORDMARK_RATIO = 2;

@@ -2,6 +2,7 @@
 
 import { rowButton } from "../../lib/components.js";
 import { choice, el, find, findAll } from "../../lib/dom.js";
+import { mergedBy } from "../../lib/edits.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { fieldsOf } from "../../lib/spaces.js";
 import { button } from "../../lib/ui.js";
@@ -82,6 +83,14 @@ function editFields(held, redraw) {
       };
     });
   list.append(...fieldsOf(held.space).map(row));
+  const loaded = read();
+  const stored = () =>
+    fieldsOf(held.space).map(({ unit, options, ...rest }) => ({
+      ...rest,
+      ...(unit && { unit }),
+      ...(options.length > 0 && { options }),
+    }));
+  const body = () => ({ seat_fields: mergedBy("id", loaded, read(), stored()) });
   const add = () => {
     const taken = [
       ...lines().map((each) => each.dataset.field),
@@ -99,7 +108,7 @@ function editFields(held, redraw) {
       list,
       el("div", {}, button(t("addField"), add)),
     ],
-    work: () => save(held, { body: { seat_fields: read() }, title: t("seatFields") }, redraw),
+    work: () => save(held, { body, title: t("seatFields") }, redraw),
   });
 }
 

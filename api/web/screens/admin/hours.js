@@ -2,6 +2,7 @@
 
 import { ValidationError } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
+import { merged } from "../../lib/edits.js";
 import { WEEKDAYS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { button } from "../../lib/ui.js";
@@ -69,11 +70,11 @@ export default function hours(body, held, redraw) {
     for (const [number, name] of WEEKDAYS.entries())
       if (changed[name] && changed[name].closes <= changed[name].opens)
         throw new ValidationError(`${t("endsTooEarly", { name: weekday(number) })} ${t("oneSpan")}`);
-    return save(
-      held,
-      { body: Object.keys(changed).length ? { hours: changed } : {}, title: t("tab.hours") },
-      redraw,
-    );
+    const body = () => {
+      const edited = changedOf(held.space.hours, merged(shown, wish(), held.space.hours));
+      return Object.keys(changed).length ? { hours: edited } : {};
+    };
+    return save(held, { body, title: t("tab.hours") }, redraw);
   };
   fill(
     body,

@@ -2,6 +2,7 @@
 
 import { errorMessage, ValidationError } from "../../lib/components.js";
 import { el, fill, find } from "../../lib/dom.js";
+import { mergedBy } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { button, toast } from "../../lib/ui.js";
@@ -80,6 +81,7 @@ export default async function rules(body, held, redraw) {
   const patch = (names) => {
     const now = read();
     now.policy = changedOf(saved.policy, now.policy);
+    now.day_parts = mergedBy("name", saved.day_parts, now.day_parts, held.space.day_parts);
     return Object.fromEntries(names.map((name) => [name, now[name]]));
   };
 

@@ -11,9 +11,9 @@ import { dataTable, tableRow } from "../../lib/table.js";
 import { momentName } from "../../lib/time.js";
 import { button, empty, openButton } from "../../lib/ui.js";
 import { pathOf as assignmentsPath, termsText } from "../mine/assignments.js";
-import { attributesText, folded, href, importLink, save, seatsText, t } from "./common.js";
+import { attributesText, folded, href, importLink, seatsText, t } from "./common.js";
 import { seatFields } from "./fields.js";
-import { add, edit, outages, pathOf, remove } from "./seat_forms.js";
+import { add, edit, outages, remove, restore } from "./seat_forms.js";
 
 const SEARCH_FROM = 12; // show the search field if there are at least this many desks
 
@@ -143,14 +143,12 @@ function list(held, assignments, redraw) {
 }
 
 function retiredList(held, redraw) {
-  const restore = (seat) =>
-    save(held, { path: pathOf(seat), body: { retired: false }, title: t("restore") }, redraw);
   const rows = held.retired_seats.map((seat) =>
     el(
       "li",
       {},
       el("b", { text: seat.label }),
-      action("refresh", t("restore"), seat, () => restore(seat)),
+      action("refresh", t("restore"), seat, () => restore(held, seat, redraw)),
       held.deletable_seats?.includes(seat.id) &&
         action("trash", t("desks.delete"), seat, () => remove(held, [seat], redraw)),
     ),

@@ -7,11 +7,12 @@ import { menu } from "../../lib/dialog.js";
 import { byId, el, icon, refill, withTimes } from "../../lib/dom.js";
 import { followOwn, onHiding, onReopened, onReset } from "../../lib/event_stream.js";
 import { knows, translate } from "../../lib/i18n.js";
+import { datesText } from "../../lib/pickers.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { Dismissed, onUser, user } from "../../lib/session.js";
-import { spaceName, spaces } from "../../lib/spaces.js";
-import { localMoment, timeName } from "../../lib/time.js";
+import { seatName, spaceName, spaces } from "../../lib/spaces.js";
+import { dayName, localMoment, timeName } from "../../lib/time.js";
 import { placeName } from "../mine/labels.js";
 
 const PATH = "/api/v1/me/inbox";
@@ -19,6 +20,7 @@ const TYPES = [
   "deskraft.booking",
   "deskraft.waitlist",
   "deskraft.meeting",
+  "deskraft.assignment",
   "deskraft.user.calendar-closed",
   "deskraft.user.booking-shifted",
   "deskraft.user.colleague-booked",
@@ -31,6 +33,7 @@ const TYPES = [
   "deskraft.user.choices-changed", // Sent when the inbox is marked as read in another browser.
 ];
 const BY_ONESELF = ["waitlist.joined", "waitlist.left"];
+const WITH_REASON = ["booking.cancelled", "booking.declined", "booking.affected", "assignment.affected"];
 const MAX_ITEMS = 50;
 const DEBOUNCE_MS = 150;
 
@@ -95,11 +98,18 @@ function linkOf({ type, data }) {
   if (type === "user.calendar-closed") return hash("history", { show: "calendar" });
   if (type === "user.maker-left") return hash("admin/programs");
   if (type === "user.emails-paused") return hash("account", { part: "notifications" });
+  if (data.assignment_id) return hash("mine");
   if (type === "user.rows-held") return hash("admin/import");
   if (type === "user.leavers-blocked") return hash("admin/people");
   return data.booking_id && type !== "user.colleague-booked"
     ? hash("booking", { id: data.booking_id })
     : null;
+}
+
+/** Name a fixed desk, with the dates on which it loses time. */
+function fixedDeskName({ space_id: spaceId, seat_id: seatId, first, last }) {
+  const dates = first && (last ? datesText({ first, last }) : `${dayName(first)} – …`);
+  return [seatName(spaceId, seatId), dates].filter(Boolean).join(", ");
 }
 
 /** Return a notification's text: the event, the affected booking and the reason, if any. */
@@ -116,9 +126,9 @@ function textOf({ type, data, title, name, others }) {
   });
   if (type === "user.emails-paused") return `${translate(`messages.pausedBy.${data.cause}`)} ${what}`;
   if ("waiting" in data || !data.space_id) return what;
-  const hasReason = ["booking.cancelled", "booking.declined"].includes(type) && data.reason;
+  const hasReason = WITH_REASON.includes(type) && data.reason;
   return [
-    `${what}: ${title ? `${title}, ` : ""}${placeName(data)}.`,
+    `${what}: ${title ? `${title}, ` : ""}${data.assignment_id ? fixedDeskName(data) : placeName(data)}.`,
     others && translate("bell.others", { count: others }),
     hasReason && translate("history.because", { reason: data.reason }),
   ]

@@ -16,6 +16,7 @@ import { keepConsent, takeConsent } from "../../lib/unconfirmed.js";
 import { askAboutAffected } from "../admin/affected.js";
 import { field, form } from "../admin/forms.js";
 import { giveAway, pathOf, releasedList, remainingDays, termsText, words } from "../mine/assignments.js";
+import { outageText } from "../mine/labels.js";
 import { knownPerson, personPicker } from "./person_picker.js";
 
 const MAX_NAMED_DAYS = 12; // Maximum number of days to fetch when looking up the owners of conflicting bookings.
@@ -33,6 +34,7 @@ export async function openAssignments(view) {
       { data: { assignment: each.id } },
       el("strong", { text: titleOf(each) }),
       el("span", { text: termsText(each) }),
+      each.outage && el("span", { class: "problem", text: outageText(each.outage) }),
       releasedList(each, redraw),
       el("div", { class: "row" }, assignmentActions(() => each, redraw).map(action)),
     );
@@ -81,11 +83,26 @@ export async function assign({ space, date }, person = null) {
   days.node.addEventListener("change", () =>
     days.node.querySelector("input")?.setCustomValidity(days.read().length ? "" : words("someDay")),
   );
+  const outages = el("div", { class: "warn", role: "status" });
+  const showOutages = () => {
+    const coming = (space.seats.find(({ id }) => id === seat.value)?.outages ?? []).filter(
+      (outage) =>
+        dateOf(outage.ends_at) >= from.value && (!until.value || dateOf(outage.starts_at) <= until.value),
+    );
+    fill(
+      outages,
+      coming.map((outage) => el("p", { text: outageText(outage) })),
+    );
+    outages.hidden = !coming.length;
+  };
+  for (const input of [seat, from, until]) input.addEventListener("input", showOutages);
+  showOutages();
   const made = await form({
     title: words("assign"),
     content: [
       who.node,
       field(translate("book.seat"), seat),
+      outages,
       el(
         "div",
         { class: "desk-pair" },

@@ -3,7 +3,17 @@
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { bookedSeat, inZone, seatName, spaceOf } from "../../lib/spaces.js";
-import { dateOf, dayName, daysAfter, hoursName, inWords, spanName, today } from "../../lib/time.js";
+import {
+  dateOf,
+  dayName,
+  daysAfter,
+  hoursName,
+  inWords,
+  momentName,
+  spanName,
+  today,
+} from "../../lib/time.js";
+import { hoursOn, specialDay } from "../book/day.js";
 
 const YEARLESS_DAYS = 180; // A heading this near to today is clear without its year.
 
@@ -51,3 +61,27 @@ export function placeName(
   const [begin, end] = [from, to].map((each) => inZone(each, zone));
   return `${seatId ? seatName(spaceId, seatId) : label || translate("mine.anySeat")}, ${dayName(begin, dayStyle)}, ${spanName(begin, end, zone)}`;
 }
+
+/** Say that a kept booking lies in closed time, with the hours and the reason of its day. */
+export function closedTimeText({ space_id: spaceId, starts_at: from }) {
+  const [space, date] = [spaceOf(spaceId), dateOf(from)];
+  const hours = space && hoursOn(space, date);
+  const reason = space && specialDay(space, date)?.reason;
+  return [
+    hours
+      ? translate("mine.otherHours", { hours: `${hours.opens}–${hours.closes}` })
+      : translate("mine.closed"),
+    reason && translate("history.because", { reason }),
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+/** Say when a seat is out of service, and why. */
+export const outageText = ({ starts_at: from, ends_at: to, reason }) =>
+  [
+    translate("mine.outage", { when: `${momentName(from)} – ${momentName(to)}` }),
+    reason && translate("history.because", { reason }),
+  ]
+    .filter(Boolean)
+    .join(" ");

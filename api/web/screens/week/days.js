@@ -13,6 +13,7 @@ import { button, refusalText } from "../../lib/ui.js";
 import { face } from "../book/faces.js";
 import { closedText } from "../book/sentences.js";
 import { bookingActions } from "../mine/booking_actions.js";
+import { closedTimeText } from "../mine/labels.js";
 import { titleOf } from "../mine/rows.js";
 import { deadlineText, mayCancel, termsOf } from "../mine/terms.js";
 import { waitlistCostText } from "../passes/cost.js";
@@ -135,6 +136,7 @@ function bookedParts(week, day, desk) {
     notes: [
       note([elsewhere(week, desk), isRequest && translate("history.requested"), ...termsOf(desk)]),
       desk.seat_unavailable && note([translate("mine.noSeat")], "bad"),
+      desk.space_closed && note([closedTimeText(desk)], "bad"),
     ],
     buttons: [
       isUndoable && undoButton(week, day, desk),

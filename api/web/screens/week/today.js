@@ -8,6 +8,7 @@ import { bookedSeat } from "../../lib/spaces.js";
 import { hoursName, timeName, today } from "../../lib/time.js";
 import { bookingActions } from "../mine/booking_actions.js";
 import { checkedInHere, isCheckInOpen } from "../mine/data.js";
+import { closedTimeText } from "../mine/labels.js";
 import { checkInTimeText, titleOf } from "../mine/rows.js";
 import { roomOf } from "../rooms/attendees.js";
 import { elsewhere, note } from "./days.js";
@@ -60,6 +61,7 @@ function card(week, place, { title, hint, actions }) {
 
 function hintOf(booking) {
   if (booking.seat_unavailable) return translate(roomOf(booking) ? "rooms.unavailable" : "mine.noSeat");
+  if (booking.space_closed) return closedTimeText(booking);
   if (booking.status === "requested") return translate("history.requested");
   if (isCheckInOpen(booking)) return translate("week.checkInBy", { time: timeName(booking.check_in_by) });
   if (booking.check_in_by) return checkInTimeText(booking);

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 from collections import Counter
+from typing import TYPE_CHECKING
 
 import click
 
 from deskraft.client.cli import completion, context, render
 from deskraft.client.cli.commands.spaces.consent import explain
+from deskraft.client.cli.commands.spaces.outages import confirm_approval, format_outage
+from deskraft.client.models import Booking
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
 
 
 @click.command()
@@ -31,7 +37,7 @@ def requests(space_id: str) -> None:
             booking.seat_id,
             when,
             requester,
-            booking.note or "",
+            "; ".join(filter(None, (format_outage(booking.outage) if booking.outage else "", booking.note))),
             f"{booking.lapses_at:%Y-%m-%d %H:%M}",
             booking.id,
         )
@@ -56,7 +62,12 @@ def approve(booking_id: str) -> None:
     Example:
       deskraft space approve 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    booking = context.run(lambda client: client.approve(booking_id), explain)
+
+    async def work(client: Client) -> Booking:
+        await confirm_approval(client, booking_id=booking_id)
+        return await client.approve(booking_id)
+
+    booking = context.run(work, explain)
     context.show(booking, f"Approved {booking.seat_label} in {booking.space_id}: {booking.id}")
 
 

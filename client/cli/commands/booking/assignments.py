@@ -11,6 +11,7 @@ from deskraft.client.admin.admin_spaces import Agreed
 from deskraft.client.cli import completion, context, render, terminal
 from deskraft.client.cli.commands.booking.bookings import user_id_of
 from deskraft.client.cli.commands.spaces import consent
+from deskraft.client.cli.commands.spaces.outages import confirm_assignment
 from deskraft.client.errors import Refused
 from deskraft.wire.spaces import WEEKDAYS
 
@@ -94,6 +95,7 @@ def add(
 
     async def work(client: Client) -> Assignment:
         args = space_id, seat, await user_id_of(client, login), first, last
+        await confirm_assignment(client, space_id, seat, first, last, weekdays)
         try:
             return await client.assignments.assign(*args, weekdays=weekdays, reason=reason)
         except Refused as refused:

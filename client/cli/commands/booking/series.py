@@ -17,9 +17,11 @@ from deskraft.client.cli.commands.booking.bookings import (
     user_id_of,
     wish_of,
 )
+from deskraft.client.cli.commands.spaces.outages import confirm_approval
 from deskraft.client.errors import Refused
 from deskraft.client.models import (
     Attendee,
+    Booking,
     GivenUp,
     Moved,
     Planned,
@@ -379,7 +381,12 @@ def series_approve(series_id: str) -> None:
     Example:
       deskraft series approve 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    items = context.run(lambda client: client.approve_series(series_id))
+
+    async def work(client: Client) -> list[Booking]:
+        await confirm_approval(client, series_id=series_id)
+        return await client.approve_series(series_id)
+
+    items = context.run(work)
     context.show({"items": items}, f"Approved {len(items)} bookings.")
 
 

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
 from deskraft.client.cli import completion, context, hints, render
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.client.models import MailPreview
 
 KINDS = (
     "confirmed",
@@ -34,8 +38,8 @@ _SPACE = click.option(
 
 def _text(command: AnyCommand) -> AnyCommand:
     for option in (
-        click.option("--opening", default="", help="The first sentences of the email."),
-        click.option("--subject", default="", help="The subject of the email."),
+        click.option("--opening", help="The first sentences of the email; '' for the default."),
+        click.option("--subject", help="The subject of the email; '' for the default."),
         _SPACE,
         click.argument("kind", type=click.Choice(KINDS)),
         click.argument("language", type=click.Choice(["en", "ru"])),
@@ -81,39 +85,59 @@ def list_texts(space_id: str | None) -> None:
 @mail_text.command("set")
 @_text
 @context.writing
-def set_text(language: str, kind: str, space_id: str | None, subject: str, opening: str) -> None:
+def set_text(
+    language: str, kind: str, space_id: str | None, subject: str | None, opening: str | None
+) -> None:
     """Set the text of an email, or restore the default.
+
+    An omitted option is unchanged. Without both, the default text returns.
 
     \b
     Examples:
       deskraft mail-text set en confirmed --opening "{usual} The door code is 4711."
       deskraft mail-text set en confirmed
     """
-    context.run(
-        lambda client: client.set_mail_text(
-            language, kind, subject=subject, opening=opening, space_id=space_id
-        ),
-        hints.advise,
-    )
+
+    async def work(client: Client) -> bool:
+        texts = await _edited(client, language, kind, space_id, subject, opening)
+        await client.set_mail_text(language, kind, subject=texts[0], opening=texts[1], space_id=space_id)
+        return any(texts)
+
+    is_custom = context.run(work, hints.advise)
     context.show(
-        {"language": language, "kind": kind}, "Saved." if subject or opening else "Restored the default text."
+        {"language": language, "kind": kind}, "Saved." if is_custom else "Restored the default text."
     )
+
+
+async def _edited(
+    client: Client, language: str, kind: str, space_id: str | None, subject: str | None, opening: str | None
+) -> tuple[str, str]:
+    """Return the subject and the opening. If only one is given, the other is the stored one."""
+    if (subject is None) == (opening is None):
+        return subject or "", opening or ""
+    templates = await client.mail_texts(space_id)
+    stored = next(
+        template for template in templates if (template.language, template.kind) == (language, kind)
+    )
+    return stored.subject if subject is None else subject, stored.opening if opening is None else opening
 
 
 @mail_text.command()
 @_text
 @context.everywhere
-def preview(language: str, kind: str, space_id: str | None, subject: str, opening: str) -> None:
+def preview(language: str, kind: str, space_id: str | None, subject: str | None, opening: str | None) -> None:
     """Preview an email with this text, without saving it.
 
     \b
     Example:
       deskraft mail-text preview en reminder --opening "See you soon at {space}!"
     """
-    mail = context.run(
-        lambda client: client.preview_mail_text(
-            language, kind, subject=subject, opening=opening, space_id=space_id
-        ),
-        hints.advise,
-    )
+
+    async def work(client: Client) -> MailPreview:
+        texts = await _edited(client, language, kind, space_id, subject, opening)
+        return await client.preview_mail_text(
+            language, kind, subject=texts[0], opening=texts[1], space_id=space_id
+        )
+
+    mail = context.run(work, hints.advise)
     context.show(mail, mail.subject, "", mail.text)

@@ -118,7 +118,12 @@ def off(delete_address: bool) -> None:
     async def work(client: Client) -> Notifications:
         current = await client.people.notifications()
         return await client.people.set_notifications(
-            None, current.language, current.kinds, 0, delete_address=delete_address
+            None,
+            current.language,
+            current.kinds,
+            current.remind_minutes,
+            monthly_report=current.monthly_report,
+            delete_address=delete_address,
         )
 
     _show(invocation.run(work))

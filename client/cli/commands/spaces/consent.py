@@ -1,12 +1,13 @@
 """Handles and displays affected bookings for the commands that change spaces and seats.
 
-A change that affects accepted bookings is refused with a list of them, unless `--if-affected keep` or `cancel` is given. With
-that option the list is first fetched and shown, and the change is applied only if the list is still the same.
+A change that affects bookings, ends fixed desks or changes seats' zone rules is refused with their list, unless
+`--if-affected keep` or `cancel` is given. With that option the list is first fetched and shown, and the change is applied only
+if the list is still the same.
 """
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
@@ -17,16 +18,22 @@ from deskraft.client.cli import context, render, terminal
 from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.errors import Refused
-from deskraft.client.models import Booking, EndedAssignment
+from deskraft.client.models import Booking, EndedAssignment, SpecialDays, ZoneMove
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 SHOWN_BOOKINGS = 20
 
+_DAYS = {
+    "stay_closed": "These days stay closed, unless you give --open-closed",
+    "opened": "These closed days open",
+    "longer": "These days get longer hours than they had",
+    "stay_open": "These holidays keep their own hours",
+}
 _NEXT = {
     "forbidden": "Log in as an administrator: deskraft login admin",
-    "affected-changed": "Choose what to do with them: --if-affected keep or --if-affected cancel (and --reason)",
+    "affected-changed": "To go ahead, choose what happens to any bookings: --if-affected keep or --if-affected cancel (and --reason)",
     "unknown-group": "The groups: deskraft group list",
     "not-found": "The spaces and their seats: deskraft space list, deskraft space show SPACE",
     "space-exists": "The spaces, with those that are retired: deskraft space list --all",
@@ -36,6 +43,11 @@ _NEXT = {
 
 AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 Change = Callable[[Premises, dict[str, Any]], Awaitable[SpaceChange]]
+
+
+OPEN_CLOSED = click.option(
+    "--open-closed", is_flag=True, help="Also open the holidays, closures and closed weekdays in a range."
+)
 
 
 def changing(command: AnyCommand) -> AnyCommand:
@@ -50,7 +62,7 @@ def changing(command: AnyCommand) -> AnyCommand:
         click.option(
             "--if-affected",
             type=click.Choice(["keep", "cancel"]),
-            help="What to do with bookings that the change affects.",
+            help="Confirm the listed effects, and keep or cancel the affected bookings.",
         ),
     ):
         command = option(command)
@@ -73,24 +85,24 @@ def carry_out(
             return await change(premises, {**options, "dry_run": dry_run})
         preview = await change(premises, {**options, "dry_run": True})
         if not context.wants_json():
-            list_bookings(preview.bookings, preview.affected, preview.assignments)
+            _list_consented(preview)
         return await change(premises, {**options, "agreed": Agreed(preview.token, if_affected)})
 
     result = context.run(work, explainer or explain)
     if result.table is not None:
         table_reading.report(result.table)
     if dry_run:
-        desks = len(result.assignments)
+        desks, bookings = len(result.assignments), _booking_count(result)
         ending = f" and {desks} fixed desks would end" if desks else ""
-        summary = f"{result.affected - desks} bookings would be affected{ending}; nothing was done."
-        listing = partial(list_bookings, result.bookings, result.affected, result.assignments)
-        context.show(result, listing, summary, hint=format_warnings(result.warnings))
+        summary = f"{bookings} bookings would be affected{ending}; nothing was done."
+        listing = partial(_list_consented, result)
+        context.show(result, listing, *_other_effects(result), summary, hint=format_warnings(result.warnings))
     else:
         show_change(result, done)
 
 
 def show_change(change: SpaceChange, done: str) -> None:
-    """Print the result of a space change, and its effect on bookings and fixed desks."""
+    """Print the result of a space change, and its effect on bookings, fixed desks and days."""
     bookings_summary = (
         f"{change.cancelled} bookings cancelled." if change.cancelled else f"{change.affected} bookings kept."
     )
@@ -102,8 +114,42 @@ def show_change(change: SpaceChange, done: str) -> None:
         done,
         *([bookings_summary] if change.affected else []),
         *ended,
+        *_other_effects(change),
         hint=format_warnings(change.warnings),
     )
+
+
+def _other_effects(change: SpaceChange) -> Iterator[str]:
+    """Yield a line for each effect that needs no consent."""
+    for name, heading in _DAYS.items():
+        if ranges := change.days and getattr(change.days, name):
+            yield f"{heading}: {'; '.join(map(format_days, ranges))}"
+    for desk in change.fixed_desks:
+        yield _losing_time(desk)
+    if change.outsider_count:
+        yield f"{change.outsider_count} bookings in the zone are by people outside its groups, and stay:"
+        yield from map(_booking_line, change.outsiders[:SHOWN_BOOKINGS])
+    if change.staff:
+        yield f"No longer staff, even if the space is restored: {', '.join(user.login for user in change.staff)}"
+
+
+def format_days(days: SpecialDays) -> str:
+    """Format a range of dates with its hours and its reason."""
+    dates = days.first if days.first == days.last else f"{days.first} to {days.last}"
+    hours = f"{days.opens}-{days.closes}" if days.opens else "holiday" if days.holiday else "closed"
+    return f"{dates}  {hours}{f'  ({days.reason})' if days.reason else ''}"
+
+
+def _losing_time(desk: EndedAssignment) -> str:
+    return f"The fixed desk of {_holder(desk)} at {desk.seat_label} loses time and stays; its holder is told."
+
+
+def _booking_count(preview: SpaceChange) -> int:
+    return preview.affected - len(preview.assignments) - len(preview.zone_moves)
+
+
+def _list_consented(preview: SpaceChange) -> None:
+    list_bookings(preview.bookings, preview.affected, preview.assignments, preview.zone_moves)
 
 
 def _holder(desk: EndedAssignment) -> str:
@@ -114,19 +160,28 @@ def explain(refused: Refused) -> None:
     """Print the bookings that block a refused change, and a suggested next step."""
     affected = refused.problem.affected
     if affected is not None:
-        list_bookings(affected.bookings, affected.count, affected.assignments)
+        list_bookings(affected.bookings, affected.count, affected.assignments, affected.zone_moves)
+        for desk in affected.fixed_desks:
+            terminal.echo(_losing_time(desk), err=True)
     if refused.code in _NEXT:
         terminal.echo(_NEXT[refused.code], err=True)
 
 
-def list_bookings(bookings: list[Booking], count: int, ended: Sequence[EndedAssignment] = ()) -> None:
-    """Print the affected bookings and the fixed desks that end; `count` is the number of both."""
+def list_bookings(
+    bookings: list[Booking], count: int, ended: Sequence[EndedAssignment] = (), moves: Sequence[ZoneMove] = ()
+) -> None:
+    """Print the affected bookings, the fixed desks that end and the moves between zones; `count` is the number of all."""
+    for move in moves:
+        terminal.echo(f"  {move.detail}", err=True)
     for desk in ended:
         terminal.echo(
             f"  {desk.seat_id}  the fixed desk of {_holder(desk)} ends permanently  {desk.id}", err=True
         )
     for booking in bookings[:SHOWN_BOOKINGS]:
-        when = render.span(booking.starts_at, booking.ends_at, None)
-        terminal.echo(f"  {booking.seat_id}  {when}  {booking.id}", err=True)
-    if count - len(ended) > SHOWN_BOOKINGS:
+        terminal.echo(_booking_line(booking), err=True)
+    if count - len(ended) - len(moves) > SHOWN_BOOKINGS:
         terminal.echo(f"  … {count} in all", err=True)
+
+
+def _booking_line(booking: Booking) -> str:
+    return f"  {booking.seat_id}  {render.span(booking.starts_at, booking.ends_at, None)}  {booking.id}"

@@ -15,7 +15,7 @@ import msgspec
 from deskraft.client.cli import completion, context, terminal
 from deskraft.client.cli.commands.accounts import personal_invitations
 from deskraft.client.cli.commands.spaces import table_reading
-from deskraft.client.cli.commands.spaces.consent import carry_out, changing
+from deskraft.client.cli.commands.spaces.consent import OPEN_CLOSED, carry_out, changing
 from deskraft.client.cli.commands.spaces.consent import explain as explain_change
 from deskraft.client.cli.commands.spaces.import_progress import ProgressBar
 from deskraft.client.errors import Refused
@@ -304,12 +304,13 @@ def export(file: Path | None, what: Any, **given: Any) -> None:
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("file", type=_FILE)
 @table_reading.reading_options
+@OPEN_CLOSED
 @changing
-def closures(space_id: str, file: Path, **terms: Any) -> None:
+def closures(space_id: str, file: Path, open_closed: bool, **terms: Any) -> None:
     """Close SPACE on the days of a CSV or .xlsx file.
 
-    The columns are first, last, opens, closes and reason; only "first" is required. A row with opens and closes sets special
-    hours; a row without them closes the space.
+    The columns are first, last, opens, closes, reason and kind; only "first" is required. A row with opens and closes sets special
+    hours; a row without them closes the space, for a holiday if its kind is "holiday".
 
     \b
     Example:
@@ -328,7 +329,9 @@ def closures(space_id: str, file: Path, **terms: Any) -> None:
     if table_reading.is_interactive():
         options = table_reading.prompt_for_answers(context.run(questions), options)
     carry_out(
-        lambda premises, how: premises.close_days(space_id, csv=data, options=options, **how),
+        lambda premises, how: premises.close_days(
+            space_id, csv=data, options=options, open_closed=open_closed, **how
+        ),
         terms,
         f"The days of {space_id} are set.",
         explain,
@@ -353,7 +356,7 @@ def holidays(
 ) -> None:
     """Close SPACE on the public holidays of COUNTRY in YEAR.
 
-    Days that already have special hours keep them. The space opens on Saturdays that are official working days. Without
+    A single day with its own hours keeps them. The space opens on Saturdays that are official working days. Without
     arguments, lists the supported countries.
 
     \b

@@ -53,6 +53,7 @@ def add_many(space_id: str, listed: str, zone: str, attributes: tuple[str, ...])
 @click.option("--zone", help="The zone of the space that the seats are in; '' for none.")
 @_attributes
 @click.option("--retired/--restored", default=None, help="Retire the seats, or restore them.")
+@click.option("--rules-of", metavar="ZONE", help="The zone whose rules a new name for several zones gets.")
 @changing
 def set_many(
     space_id: str,
@@ -60,6 +61,7 @@ def set_many(
     zone: str | None,
     attributes: tuple[str, ...],
     retired: bool | None,
+    rules_of: str | None,
     **terms: Any,
 ) -> None:
     """Change or retire many seats: all or none.
@@ -74,7 +76,7 @@ def set_many(
         raise click.UsageError("nothing to change: give --zone, --attribute, --retired or --restored")
     seats = [{"id": name, **fields} for name in names_in(listed)]
     carry_out(
-        lambda premises, how: premises.change_seats(space_id, change=seats, **how),
+        lambda premises, how: premises.change_seats(space_id, change=seats, rules_of=rules_of, **how),
         terms,
         f"Changed {len(seats)} seats.",
     )

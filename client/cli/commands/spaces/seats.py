@@ -12,6 +12,7 @@ import click
 from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
+from deskraft.client.cli.commands.spaces.outages import seat_id_in
 from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.models import Outage, Seat
 from deskraft.wire import typed
@@ -205,8 +206,9 @@ def retire_seat(space_id: str, seat_id: str, **terms: Any) -> None:
 @seat.command(name="restore")
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
+@click.option("--label", help="A new name, if another seat has taken the old one.")
 @context.writing
-def restore_seat(space_id: str, seat_id: str) -> None:
+def restore_seat(space_id: str, seat_id: str, label: str | None) -> None:
     """Bring a retired seat back.
 
     \b
@@ -214,7 +216,7 @@ def restore_seat(space_id: str, seat_id: str) -> None:
       deskraft space seat restore hq A1
     """
     change = context.run(
-        lambda client: client.premises.revise_seat(space_id, seat_id, retired=False), explain
+        lambda client: client.premises.revise_seat(space_id, seat_id, label=label, retired=False), explain
     )
     show_change(change, f"{seat_id} can be booked again.")
 
@@ -246,8 +248,11 @@ def out(space_id: str, seat_id: str, begins: str, ends: str, **terms: Any) -> No
     """
 
     async def change(premises: Premises, how: dict[str, Any]) -> SpaceChange:
-        space = (await premises.space(space_id)).space
-        outages = next((candidate.outages for candidate in space.seats if candidate.id == seat_id), [])
+        managed = await premises.space(space_id)
+        space = managed.space
+        seats = {each.id: each for each in (*space.seats, *managed.retired_seats)}
+        known_id = seat_id if seat_id in seats else seat_id_in(space, seat_id)
+        outages = seats[known_id].outages if known_id else []
         new_outage = Outage(
             _instant(begins, zone_of(space)), _instant(ends, zone_of(space)), terms["reason"] or None
         )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from itertools import accumulate
 
+from msgspec.structs import replace
+
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
@@ -24,7 +26,7 @@ from deskraft.statemachine.booking.series.model import BookSeries
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent
+from deskraft.statemachine.spaces.spaces.model import CLOSED, ChangeConsent, ReviseSpace, SpecialDays
 from deskraft.statemachine.spaces.spaces.rules import live_bookings_of_seat, token_of
 from scripts.tools.benchmarks.worst.office import (
     ADMIN,
@@ -71,6 +73,29 @@ def _assign(office: Office) -> Command:
     new = _new(office.size.seats - 2, REGULAR, last=FIRST + days)
     touched = bookings_in_the_way(office.state, ApplyContext(0, office.now_ms), new, UTC)
     return AssignSeat(new, office.space.revision, UTC, ChangeConsent(token_of(touched), "cancel", ""))
+
+
+@command(ReviseSpace, "tells every holder of a fixed desk")
+def _close_fixed_desks(office: Office) -> Command:
+    """Build the most closures in a space with the most fixed desks, each of one day a week and with a holder of its own."""
+    first, seats = FIRST + EMPTY_DAY, office.size.seats
+    for number in range(min(office.size.request(limits.MAX_ASSIGNMENTS_PER_SPACE), 7 * seats)):
+        new = _new(number % seats, office.people[number % len(office.people)], first)
+        _store(office, replace(new, id=f"fixed{number}", weekdays=1 << number // seats))
+    days = range(first, first + 2 * office.size.request(limits.MAX_SPECIAL_DAYS), 2)
+    space, rules = office.space, office.state.spaces.rules[SPACE]
+    rules = replace(rules, special_days=tuple(SpecialDays(day, day, CLOSED, "") for day in days))
+    return ReviseSpace(
+        SPACE,
+        space.revision,
+        space.name,
+        "UTC",
+        60,
+        rules,
+        (),
+        limits.MAX_CELL,
+        ChangeConsent("", "keep", ""),
+    )
 
 
 @command(EndAssignment)

@@ -50,11 +50,11 @@ async def test_policy_change_warns_about_groups_that_would_no_longer_need_passes
     assert await revise(office, group_policies=[]) == [(FREE, "team")]
 
 
-async def test_making_paid_zone_or_seat_free_of_charge_returns_warning(office: PassOffice) -> None:
+async def test_freeing_a_paid_zone_warns_and_freeing_its_seat_needs_consent(office: PassOffice) -> None:
     await office.set(policy={"passes_required": False, "one_seat_at_a_time": True})
     assert await revise(office, "/seats/A1", zone="attic") == []
     assert await revise(office, zone_rules=[{"zone": "attic", "groups": [], "passes_required": True}]) == []
-    assert await revise(office, "/seats/A1", zone="") == [(FREE, "A1")]
+    assert (await office.node.patch(HQ + "/seats/A1", {"zone": ""}, office.admin)).status == 409
     assert await revise(office, zone_rules=[{"zone": "attic", "groups": [], "approval_minutes": 60}]) == [
         (FREE, "attic")
     ]

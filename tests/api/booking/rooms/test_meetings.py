@@ -7,7 +7,7 @@ import pytest
 from icalendar import Calendar
 
 from deskraft.api.delivery.calendars import selection
-from deskraft.api.spaces.spaces import admin
+from deskraft.api.spaces.spaces import changes
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.limits import ERASED_MEETINGS_PER_ENTRY, MAX_ADDRESSES_PER_DAY
@@ -378,7 +378,7 @@ async def test_shrinking_room_reports_meetings_that_no_longer_fit(
     room_office, monkeypatch, in_bulk, change, then, in_parts
 ):
     if in_parts:
-        monkeypatch.setattr(admin, "MAX_AFFECTED", 0)
+        monkeypatch.setattr(changes, "MAX_AFFECTED", 0)
     node, large, alone = room_office.node, await book_meeting(room_office), await room_office.book("A1", 12)
 
     async def send(**more):

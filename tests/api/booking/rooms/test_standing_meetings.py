@@ -93,7 +93,7 @@ async def test_outage_under_many_dates_sends_one_email_to_each_person(team, monk
         "reason": "Leak",
     }
     if is_deferred:
-        monkeypatch.setattr("deskraft.api.spaces.spaces.admin.MAX_AFFECTED", 1)
+        monkeypatch.setattr("deskraft.api.spaces.spaces.changes.MAX_AFFECTED", 1)
     with limited({"deskraft.statemachine.limits.ENTRY_WORK": 500}):  # The notices span many log entries.
         await change_room(team, {"outages": [outage], "reason": "Painting"}, then)
         await team.step(*EVERYONE)

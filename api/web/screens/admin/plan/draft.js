@@ -77,6 +77,12 @@ export class Draft {
       )
       .map(([id]) => id);
 
+  /** Return the unplaced seats that the draw tool places: the desks or, once those are placed, the next room. */
+  drawable() {
+    const desks = this.unplaced().filter((id) => this.now.seats.get(id).kind !== "room");
+    return desks.length ? desks : this.unplaced().slice(0, 1);
+  }
+
   boxes = (ids = [...this.selected]) => ids.map((id) => this.now.places.get(id));
 
   label = (id) => this.now.seats.get(id).label;
@@ -138,20 +144,21 @@ export class Draft {
   }
 
   /** Place the desks `ids` (by default the unplaced desks) on `boxes`, in order, until either list runs out. */
-  place(boxes, ids = this.unplaced()) {
+  place(boxes, ids = this.drawable()) {
     if (!ids.length) return;
     this.remember();
     [this.model] = boxes;
     this.put(ids.slice(0, boxes.length), boxes.slice(0, ids.length));
   }
 
-  /** Duplicate the selection onto `boxes`, using up unplaced desks before creating new desks. */
+  /** Duplicate the selection onto `boxes`, using up unplaced seats of the same kind before creating new ones. */
   duplicate(boxes) {
     this.remember();
     const [waiting, seats] = [this.unplaced(), new Map(this.now.seats)];
     const labels = new Set([...seats.values()].map((seat) => seat.label.toLowerCase()));
-    const ids = [...this.selected].map((source, at) => {
-      if (at < waiting.length) return waiting[at];
+    const ids = [...this.selected].map((source) => {
+      const at = waiting.findIndex((id) => seats.get(id).kind === seats.get(source).kind);
+      if (at >= 0) return waiting.splice(at, 1)[0];
       this.copies += 1;
       const id = `+${this.copies}`; // a temporary ID; stored IDs never start with "+"
       seats.set(id, { ...seats.get(source), id, label: nextLabel(seats.get(source).label, labels) });
@@ -225,8 +232,8 @@ export class Draft {
     for (const [id, seat] of this.now.seats) {
       const place = this.now.places.get(id);
       if (!this.saved.seats.has(id)) {
-        const { label, zone, attributes, fields } = seat;
-        added.push({ label, zone: zone ?? "", attributes, fields, ...fieldsOf(place) });
+        const { label, zone, attributes, fields, kind, capacity } = seat;
+        added.push({ label, zone: zone ?? "", attributes, fields, kind, capacity, ...fieldsOf(place) });
       } else if (this.isMoved(id)) changed.push({ id, ...fieldsOf(place) });
       else if (place && floors.has(place.floor) && !(seat.width && seat.height))
         changed.push({ id, ...fieldsOf(place, seat.x, seat.y) });

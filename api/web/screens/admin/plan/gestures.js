@@ -162,7 +162,7 @@ export class Gestures {
     const { draft, canvas, tools } = this;
     return (event, done) => {
       const area = between(from, canvas.pointOf(event));
-      const left = draft.unplaced().length;
+      const left = draft.drawable().length;
       const boxes = left === 1 ? block(area, 1, 1) : block(area, tools.columns, tools.rows).slice(0, left);
       canvas.sketch(done ? [] : boxes);
       if (!done) return;

@@ -1,0 +1,194 @@
+"""Pure functions that change a space's special days: closures, holidays and periods of other hours.
+
+Each date has at most one row. A change is cut around the days that must stay as they are, so a holiday remains a row of its
+own inside a closure or a period, and is still there when that is lifted. A closed row without a kind is from before rules
+version 11, and counts as a holiday.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Mapping
+from operator import attrgetter
+
+from msgspec.structs import replace
+
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.views.serializers import special_days_view
+from deskraft.api.spaces.spaces.patch import days_named, hours_named
+from deskraft.api.spaces.spaces.schemas import DaysBody
+from deskraft.statemachine.limits import MAX_SPECIAL_DAYS
+from deskraft.statemachine.spaces.spaces.model import (
+    DAYS_OF_WEEK,
+    DaysKind,
+    Hours,
+    Space,
+    SpaceRules,
+    SpecialDays,
+    hours_on,
+)
+from deskraft.statemachine.versions import SINCE
+from deskraft.wire.spaces import DaysChangeView, SpecialDaysView
+
+# New rows by date, whatever dates they have themselves. None restores the weekly hours.
+Changes = Mapping[int, SpecialDays | None]
+
+_first_day = attrgetter("first_day")
+
+
+def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules) -> SpaceRules:
+    """Return the rules after closing the body's dates, giving them its hours, or restoring their usual hours."""
+    named, hours = days_named(body), hours_named(body)
+    if hours is None:
+        return changed(rules, dict.fromkeys(_restored_days(rules, named, open_closed=body.open_closed)))
+    kind: DaysKind = "period" if len(named) > 1 else ""
+    if hours.closed:
+        kind = "holiday" if body.holiday else "closure"
+    row = SpecialDays(named[0], named[-1], hours, body.reason, kind)
+    stored = row_on(rules, named[0])
+    if stored is not None and _covers_exactly(stored, named) and stored.hours == hours:
+        # Repeating a row, or correcting its reason, does not change what its dates are.
+        is_marked = body.holiday and not stored.is_holiday
+        row = row if is_marked else replace(stored, reason=body.reason)
+        return rules if row == stored else changed(rules, dict.fromkeys(named, row))
+    if hours.closed:
+        days = [day for day in named if body.holiday or not _outlasts(row_on(rules, day), row)]
+    else:
+        days = [day for day in named if body.open_closed or not hours_of(space, rules, day).closed] or [
+            *named
+        ]
+    return changed(rules, dict.fromkeys(days, row))
+
+
+def _restored_days(rules: SpaceRules, named: range, *, open_closed: bool) -> Iterable[int]:
+    """Return the dates that get their usual hours: all but the holidays, unless the request names nothing but one holiday."""
+    row = row_on(rules, named[0])
+    is_one_holiday = row is not None and (
+        _covers_exactly(row, named) or (row.kind == "holiday" and named[-1] <= row.last_day)
+    )
+    if open_closed or is_one_holiday:
+        return named
+    return [day for day in named if (row := row_on(rules, day)) is None or not row.is_holiday]
+
+
+def _outlasts(stored: SpecialDays | None, closure: SpecialDays) -> bool:
+    """Return whether a stored row stays within a new closure: a holiday, or a shorter closure for another reason."""
+    if stored is None or not stored.hours.closed:
+        return False
+    is_inside = closure.first_day <= stored.first_day and stored.last_day <= closure.last_day
+    return stored.is_holiday or (is_inside and stored.reason != closure.reason)
+
+
+def _covers_exactly(row: SpecialDays, named: range) -> bool:
+    return (row.first_day, row.last_day) == (named[0], named[-1])
+
+
+def with_weekdays_closed(before: SpaceRules, after: SpaceRules, today: int) -> SpaceRules:
+    """Return `after`, with the weekdays that it newly closes taken out of the coming periods of special hours."""
+    closing = {
+        weekday
+        for weekday, hours in enumerate(after.week)
+        if hours.closed and not (before.week and before.week[weekday].closed)
+    }
+    periods = [row for row in after.special_days if row.kind == "period"] if closing else []
+    days = (day for row in periods for day in range(max(row.first_day, today), row.last_day + 1))
+    return changed(after, dict.fromkeys(day for day in days if (day - 1) % DAYS_OF_WEEK in closing))
+
+
+def changed(rules: SpaceRules, changes: Changes) -> SpaceRules:
+    """Return the rules with these dates changed. Raises `ApiError` if that needs too many rows."""
+    if not changes:
+        return rules
+    low, high = min(changes), max(changes)
+    rows: list[SpecialDays] = []
+    by_day: dict[int, SpecialDays | None] = {}
+    for row in rules.special_days:
+        if row.last_day < low or high < row.first_day:
+            rows.append(row)
+        else:
+            # A date that is left of a longer row of hours does not have hours of its own.
+            is_period = not row.hours.closed and row.first_day < row.last_day
+            is_cut = is_period and any(day in changes for day in _days_of(row))
+            by_day |= dict.fromkeys(_days_of(row), replace(row, kind="period") if is_cut else row)
+    special = sorted([*rows, *_joined({**by_day, **changes})], key=_first_day)
+    if len(special) > MAX_SPECIAL_DAYS:
+        detail = (
+            f"at most {MAX_SPECIAL_DAYS} date ranges can have special hours: restore the usual hours of some"
+        )
+        raise ApiError("invalid-body", errors=[("/first", detail)])
+    return replace(rules, special_days=tuple(special))
+
+
+def _joined(by_day: Changes) -> list[SpecialDays]:
+    """Return one row for each run of consecutive dates that share a row."""
+    runs: list[tuple[int, SpecialDays]] = []
+    last_days: list[int] = []
+    for day, row in sorted(by_day.items()):
+        if row is None:
+            continue
+        if runs and last_days[-1] == day - 1 and runs[-1][1] == row:
+            last_days[-1] = day
+        else:
+            runs.append((day, row))
+            last_days.append(day)
+    return [
+        replace(row, first_day=first, last_day=last)
+        for (first, row), last in zip(runs, last_days, strict=True)
+    ]
+
+
+def storable(rules: SpaceRules, version: int) -> SpaceRules:
+    """Return the rules without the kinds of their special days, if the cluster's version cannot store those."""
+    if version >= SINCE["SpecialDays.kind"]:
+        return rules
+    return replace(rules, special_days=tuple(replace(row, kind="") for row in rules.special_days))
+
+
+def row_on(rules: SpaceRules, day: int) -> SpecialDays | None:
+    """Return the row that covers a date, or None."""
+    at = bisect_right(rules.special_days, day, key=_first_day)
+    return rules.special_days[at - 1] if at and rules.special_days[at - 1].last_day >= day else None
+
+
+def hours_of(space: Space, rules: SpaceRules, day: int) -> Hours:
+    """Return the opening hours of a date under these rules."""
+    return hours_on(rules, Hours(space.opens_minutes, space.closes_minutes), day)
+
+
+def _days_of(row: SpecialDays) -> range:
+    return range(row.first_day, row.last_day + 1)
+
+
+def days_change(
+    space: Space, before: SpaceRules, after: SpaceRules, opening: Iterable[int], closing: Iterable[int] = ()
+) -> DaysChangeView:
+    """Describe what a change does besides the obvious. The request gives hours to `opening`, and closes `closing`."""
+    lists: dict[str, dict[int, SpecialDays]] = {name: {} for name in DaysChangeView.__struct_fields__}
+
+    def note(name: str, day: int, rules: SpaceRules) -> None:
+        row = row_on(rules, day)
+        lists[name][day] = SpecialDays(0, 0, hours_of(space, rules, day), row.reason if row else "")
+
+    for day in opening:
+        old, new = hours_of(space, before, day), hours_of(space, after, day)
+        if old.closed:
+            note("stay_closed" if new.closed else "opened", day, before)
+        elif not new.closed and (
+            new.opens_minutes < old.opens_minutes or new.closes_minutes > old.closes_minutes
+        ):
+            note("longer", day, before)
+    for day in closing:
+        if not hours_of(space, after, day).closed:
+            note("stay_open", day, after)
+    return DaysChangeView(**{name: _views(rows) for name, rows in lists.items()})
+
+
+def _views(by_day: Changes) -> list[SpecialDaysView]:
+    return [replace(special_days_view(row), holiday=False) for row in _joined(by_day)[:MAX_SPECIAL_DAYS]]
+
+
+def shared_reason(before: SpaceRules, after: SpaceRules) -> str:
+    """Return the reason of the rows that a change adds, if they all have the same."""
+    kept = {(row.hours, row.reason) for row in before.special_days}
+    reasons = {row.reason for row in after.special_days if (row.hours, row.reason) not in kept}
+    return reasons.pop() if len(reasons) == 1 else ""

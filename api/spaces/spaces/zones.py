@@ -1,0 +1,144 @@
+"""Keeps a zone's rules with its seats: maps typed zone names to their stored spelling, and plans what moving seats does.
+
+Rules are stored by zone name. A new name inherits the rules of the zone that its seats come from, in the same command. Any other
+move that changes a seat's rules needs consent. A name exists if it has rules or a seat, even a retired one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from deskraft.api.core.problems import ApiError
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.limits import MAX_ZONES
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, SpaceRules, ZoneRenaming, ZoneRules
+from deskraft.statemachine.spaces.spaces.rules import live_bookings_of_seat, rules_of
+from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
+from deskraft.wire.names import Spellings
+from deskraft.wire.problems import ZoneMoveView
+
+
+def zone_spellings(state: State, space_id: str) -> Spellings:
+    """Return the spellings of a space's zones. A zone with rules outranks a stray spelling of its name."""
+    ruled = [zone.zone for zone in rules_of(state, space_id).zones]
+    return Spellings([*_zones_by_seat(state, space_id).values(), *ruled])
+
+
+def with_known_zones(state: State, rules: SpaceRules) -> SpaceRules:
+    """Return the rules with each zone's name in its existing spelling. Raises `ApiError`."""
+    spellings = zone_spellings(state, rules.space_id)
+    zones: dict[str, ZoneRules] = {}
+    for zone in rules.zones:
+        name = spellings.of(zone.zone)
+        if not name or name in zones:
+            detail = (
+                f"lists the zone {name} twice, in different spellings" if name else "has a blank zone name"
+            )
+            raise ApiError("invalid-body", errors=[("/zone_rules", detail)])
+        zones[name] = replace(zone, zone=name)
+    return replace(rules, zones=tuple(zones[name] for name in sorted(zones)))
+
+
+def _zones_by_seat(state: State, space_id: str) -> dict[str, str]:
+    return {
+        seat_id: policies.zone_name(state, space_id, seat_id)
+        for seat_id in state.occupancy.seat_ids(space_id)
+    }
+
+
+class ZonePlan(NamedTuple):
+    """What a change of seats does to zones: the rules that follow a new name, and the moves that need consent."""
+
+    renaming: ZoneRenaming | None
+    moves: list[ZoneMoveView]
+
+
+def plan_zones(
+    state: State,
+    space_id: str,
+    seats: Sequence[SeatDetails],
+    deleted: Collection[str] = (),
+    preferred: str | None = None,
+) -> ZonePlan:
+    """Plan the zones for these new and changed seats. `preferred` is the zone whose rules a shared new name gets.
+
+    Before rules version 11, no rules can follow a name, so a new name is a zone without rules. Raises `ApiError`.
+    """
+    ruled = {zone.zone: zone for zone in rules_of(state, space_id).zones}
+    before = _zones_by_seat(state, space_id) if ruled else {}
+    arriving: dict[str, dict[str, list[str]]] = {}  # Seat labels by new zone and old zone.
+    for seat in seats:
+        if before.get(seat.seat_id, seat.zone) != seat.zone:
+            arriving.setdefault(seat.zone, {}).setdefault(before[seat.seat_id], []).append(seat.label)
+    existing = {"", *ruled, *before.values()}
+    can_inherit = state.version >= SINCE["ZoneRenaming"]
+    inherited: list[ZoneRules] = []
+    renamed: set[str] = set()
+    moves: list[ZoneMoveView] = []
+    for target, sources in arriving.items():
+        is_new = can_inherit and target not in existing
+        giver = _giver(sources, ruled, preferred) if is_new else target
+        if is_new and giver in ruled:
+            inherited.append(replace(ruled[giver], zone=target))
+        for source, labels in sources.items():
+            is_same = _terms(ruled.get(source)) == _terms(ruled.get(giver))
+            if is_new or is_same:
+                renamed.add(source)
+            if not is_same and (is_new or source in ruled):
+                moves.append(_move(source, target, labels, giver if giver in ruled else None))
+    after = before | {seat.seat_id: seat.zone for seat in seats}
+    in_use = {zone for seat_id, zone in after.items() if seat_id not in deleted}
+    emptied = sorted(renamed & ruled.keys() - in_use) if can_inherit else []
+    if len(ruled) + len(inherited) - len(emptied) > MAX_ZONES:
+        detail = (
+            f"would get rules, but at most {MAX_ZONES} zones can have any: remove the rules of another zone"
+        )
+        raise ApiError("invalid-body", errors=[("/zone", detail)])
+    return ZonePlan(ZoneRenaming(tuple(inherited), tuple(emptied)) if inherited or emptied else None, moves)
+
+
+def _giver(sources: dict[str, list[str]], ruled: Collection[str], preferred: str | None) -> str:
+    """Return the zone whose rules a new name gets: the preferred one, or else the zone with rules that brings the most seats."""
+    chosen = None if preferred is None else Spellings(list(sources)).of(preferred)
+    if chosen is not None and chosen in sources:
+        return chosen
+    return min(sources, key=lambda zone: (zone not in ruled, -len(sources[zone]), zone))
+
+
+def _terms(zone: ZoneRules | None) -> ZoneRules | None:
+    return None if zone is None else replace(zone, zone="")
+
+
+def _move(source: str, target: str, labels: list[str], giver: str | None) -> ZoneMoveView:
+    rules = "no zone's rules" if giver is None else f"the rules of {giver}"
+    detail = f"{', '.join(labels)}: from {source or 'no zone'} to {target or 'no zone'}, with {rules}."
+    return ZoneMoveView(labels, source or None, target or None, giver, detail)
+
+
+def outsiders_bookings(state: State, after: SpaceRules, seats: Sequence[SeatDetails] = ()) -> list[Booking]:
+    """Return the coming bookings on seats that the change reserves for groups to which the owner does not belong."""
+    space_id = after.space_id
+    before = rules_of(state, space_id)
+    if before.zones == after.zones and not seats:
+        return []
+    old, new = ({zone.zone: set(zone.groups) for zone in rules.zones} for rules in (before, after))
+    zones = _zones_by_seat(state, space_id) if any(new.values()) else {}
+    moved = {seat.seat_id: seat.zone for seat in seats}
+
+    def of_seat(seat_id: str) -> Iterator[Booking]:
+        old_groups, groups = old.get(zones[seat_id]), new.get(moved.get(seat_id, zones[seat_id]))
+        if not groups or (old_groups and old_groups <= groups):
+            return
+        for booking in live_bookings_of_seat(state, space_id, seat_id, state.now_ms):
+            user_id = booking.user_id
+            is_staff = user_id in state.accounts.users and policies.is_staff(state, user_id, space_id)
+            if not is_staff and groups.isdisjoint(state.accounts.groups_of(user_id)):
+                yield booking
+
+    bookings = (booking for seat_id in zones for booking in of_seat(seat_id))
+    return sorted(bookings, key=lambda booking: (booking.start_cell, booking.seat_id))
