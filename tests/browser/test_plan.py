@@ -254,3 +254,13 @@ async def test_demo_sample_labels_are_translated(node, page):
     await page.locator(".plan-top .main").click()
     await expect(page.locator(".plan-top .main")).to_have_attribute("aria-disabled", "true")
     assert (await stored(node))["zones"] == ["Quiet room"], "a translated zone is saved as the same zone"
+
+
+async def test_drawn_block_takes_only_desks(node, page):
+    await create_plan_space(node, ["Room", "Desk 1", "Desk 2"], [{"kind": "room", "capacity": 6}])
+    await page.set_viewport_size({"width": 1280, "height": 1100})
+    await open_admin_view(page, "space?id=plan&tab=plan")
+    await page.get_by_label("Columns").fill("3")
+    await page.mouse.click(*await middle(page.locator(".plan-view")))
+    await expect(page.locator(".admin-seat")).to_have_count(2)
+    await expect(page.locator("[data-unplaced]")).to_have_text("Room")

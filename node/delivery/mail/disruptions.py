@@ -22,7 +22,7 @@ from deskraft.statemachine.spaces.spaces.model import CLOSED, Hours, Outage, Spa
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 
-MAX_ROWS = 12  # Ranges of dates whose hours one email lists.
+MAX_RANGES_LISTED = 12  # Ranges of dates whose hours one email lists.
 
 Row = tuple[str, str]
 
@@ -108,10 +108,10 @@ def closure_rows(state: State, reader: Reader, space: Space, first_day: int, las
 
 def _hours_rows(reader: Reader, ranges: list[tuple[int, int, Hours]]) -> list[Row]:
     texts, rows = _WORDS[reader.language], []
-    for first, last, hours in ranges[:MAX_ROWS]:
+    for first, last, hours in ranges[:MAX_RANGES_LISTED]:
         dates = localization.dates(reader.language, date.fromordinal(first), date.fromordinal(last))
         rows.append((texts.hours_on.format(dates=dates), _hours_text(reader, hours)))
-    return [*rows, texts.more] if len(ranges) > MAX_ROWS else rows
+    return [*rows, texts.more] if len(ranges) > MAX_RANGES_LISTED else rows
 
 
 def _hours_text(reader: Reader, hours: Hours) -> str:

@@ -106,10 +106,10 @@ function linkOf({ type, data }) {
     : null;
 }
 
-/** Name a fixed desk, with the dates on which it loses time. */
+/** Name a fixed desk, with the dates on which it loses time. A Russian date's last dot is left to the sentence. */
 function fixedDeskName({ space_id: spaceId, seat_id: seatId, first, last }) {
   const dates = first && (last ? datesText({ first, last }) : `${dayName(first)} – …`);
-  return [seatName(spaceId, seatId), dates].filter(Boolean).join(", ");
+  return [seatName(spaceId, seatId), dates?.replace(/\.$/, "")].filter(Boolean).join(", ");
 }
 
 /** Return a notification's text: the event, the affected booking and the reason, if any. */
