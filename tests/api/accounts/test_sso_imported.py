@@ -150,8 +150,9 @@ async def test_proved_member_is_preselected_and_linked_by_default(node, idp, tea
         (TRUSTED, {"email": "other@example.org", "preferred_username": "bob"}, []),
         (TRUSTED, {}, ["promote"]),
         (TRUSTED, {}, ["block"]),
+        (TRUSTED, {}, ["block", "unblock"]),
     ],
-    ids=["domain", "unverified", "login", "administrator", "blocked"],
+    ids=["domain", "unverified", "login", "administrator", "blocked", "returned"],
 )
 async def test_account_that_is_found_without_proof_needs_a_choice(node, idp, team, settings, claims, actions):
     await idp.configure(**settings)
