@@ -229,8 +229,8 @@ def _describe_effects(survivor: Survivor) -> str:
     if survivor.diverged:
         lines.append(
             f"DIVERGED: the state of {survivor.node_id} differed from a majority's ({survivor.diverged}), "
-            "and no other folder is intact. Any wrong row in it passes to the new cluster; "
-            "a backup may be safer."
+            "and no other folder is intact. Any wrong row in it passes to the new cluster. "
+            "A backup is safer only if the majority was right, because the majority wrote it."
         )
     if survivor.keeps_sessions:
         lines += _describe_steps(survivor)

@@ -102,7 +102,10 @@ class DrawnBookingView(Struct, frozen=True):
 class PlanChangeView(Struct, frozen=True):
     """The effect of stopping or changing a plan. Its later bookings stay, and `not_covered` of their passes would be unpaid."""
 
-    items: Annotated[list[DrawnBookingView], Meta(description="The first 200, earliest first.")]
+    items: Annotated[
+        list[DrawnBookingView],
+        Meta(description="The first 200 in the spaces that the caller runs, earliest first."),
+    ]
     count: int
     not_covered: Amount
     unit: PassUnit = "day"

@@ -9,10 +9,12 @@ from heapq import nsmallest
 
 from msgspec.structs import replace
 
+from deskraft.api.auth.rights import acts_for_in
 from deskraft.api.booking.passes.amounts import month_after
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.people import person_view
+from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.passes import advances, plans
 from deskraft.statemachine.booking.passes.model import (
     LAST_DATE,
@@ -36,8 +38,13 @@ def _current(state: State, key: AccountKey, now_ms: int) -> PassAccount:
     return Transaction(state, ApplyContext(0, now_ms)).open(key)
 
 
-async def preview_change(state: State, key: AccountKey, amount: int, now_ms: int) -> PlanChangeView:
-    """Return the bookings that have drawn on a plan's later months, and what a plan of `amount` would not cover of them."""
+async def preview_change(
+    state: State, reader: User, key: AccountKey, amount: int, now_ms: int
+) -> PlanChangeView:
+    """Return the bookings that have drawn on a plan's later months, and what a plan of `amount` would not cover of them.
+
+    Bookings that the reader may not see are only counted.
+    """
     account = _current(state, key, now_ms)
     plan = account.plan
     if plan is None or not advances.between(account, plan.renews_on, LAST_DATE):
@@ -51,7 +58,12 @@ async def preview_change(state: State, key: AccountKey, amount: int, now_ms: int
             if paid.lot.drawn and paid.account_number == account.number and paid.day >= plan.renews_on:
                 drawn[paid.day, payment.booking_id, payment.user_id, paid.space_id] += paid.lot.amount
     items = []
-    for (day, booking_id, user_id, space_id), total in nsmallest(_LISTED, drawn.items()):
+    visible = (
+        (day, booking_id, user_id, space_id, total)
+        for (day, booking_id, user_id, space_id), total in drawn.items()
+        if acts_for_in(state, reader, user_id, space_id)
+    )
+    for day, booking_id, user_id, space_id, total in nsmallest(_LISTED, visible):
         user = state.accounts.users.get(user_id)
         person = person_view(user) if user is not None and user.login_key else None
         local_date = date.fromordinal(day).isoformat()

@@ -269,12 +269,14 @@ def last_day(who: str, day: str | None, clear: bool) -> None:
     if bool(day) == clear:
         raise click.UsageError("give either a DATE or --clear")
 
-    async def work(client: Client) -> None:
-        await client.people.set_last_day(await find_user_id(client, who), day)
+    async def work(client: Client) -> list[str]:
+        user_id = await find_user_id(client, who)
+        await client.people.set_last_day(user_id, day)
+        return await secret_lines(client, user_id) if day else []
 
-    context.run(work, explain=hints.advise)
+    secrets = context.run(work, explain=hints.advise)
     message = f"The last day of {who} is {day}." if day else f"{who} has no last day."
-    context.show({"user": who, "last_day": day}, message)
+    context.show({"user": who, "last_day": day}, message, *secrets)
 
 
 _act("unblock", "{} can log in again.", "Unblock WHO, and clear a last day that has come.")

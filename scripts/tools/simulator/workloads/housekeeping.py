@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit.model import NoteAct
 from deskraft.statemachine.accounts.choices.model import AddDevice, Device, RemoveDevice, SetFavourites
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
@@ -23,12 +24,13 @@ from deskraft.statemachine.accounts.groups.model import PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
 from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset, RecoverAdministrator
 from deskraft.statemachine.accounts.registration import model as registration
+from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
 from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession
 from deskraft.statemachine.accounts.sso.model import Claims, LinkIdentity
 from deskraft.statemachine.accounts.sso_settings import model as sso
 from deskraft.statemachine.accounts.tokens.model import MakeToken, NoteTokenUse
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
-from deskraft.statemachine.accounts.users.model import EndAllSessions, SetRole
+from deskraft.statemachine.accounts.users.model import EndAllSessions, SetBlocked, SetRole
 from deskraft.statemachine.booking.assignments import model as assignments
 from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
 from deskraft.statemachine.booking.front_desk.model import WriteNote
@@ -228,6 +230,22 @@ class Housekeeping:
             yield SetRole(user_id, "admin"), ADMINISTRATOR
             yield RecoverAdministrator(user_id, self._state.now_ms, "newer"), NODE
         yield DeleteAccount(user_id), ADMINISTRATOR
+        if self._state.version >= gates.SECRETS_HAVE_MAKERS:
+            yield from self._secrets(f"maker-{name}")
+
+    def _secrets(self, name: str) -> Steps:
+        """Yield an administrator who makes secrets for a service account, and is then blocked and deleted."""
+        maker, service_id = (name, f"s-{name}"), f"of-{name}"
+        yield registration.RegisterUser(name, name, name, "hash"), NODE
+        yield OpenSession(f"s-{name}", name, "hash", "", FOR_EVER_MS), NODE
+        yield SetRole(name, "admin"), ADMINISTRATOR
+        yield AddServiceAccount(service_id, service_id, service_id, "admin", ""), maker
+        for scope in "admin:people", "admin:backup":
+            token_id = f"{scope}-{name}"
+            yield MakeToken(token_id, name, _hash(token_id), (scope,), LIFETIME_MS, (), service_id), maker
+        yield SetBlocked(name, blocked=True), ADMINISTRATOR
+        yield DeleteAccount(name), ADMINISTRATOR
+        yield RemoveServiceAccount(service_id), ADMINISTRATOR
 
     def _registration(self, name: str) -> Steps:
         yield registration.SeedRegistration(registration.RegistrationRule(lists_everyone=True)), NODE

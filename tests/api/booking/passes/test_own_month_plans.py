@@ -90,6 +90,9 @@ async def test_lowered_plan_is_previewed_and_a_shorter_booking_first_gives_up_wh
     await expect_problem(await sold.node.get(path, sold.alice), 403, "forbidden")
     preview = await sold.get(path, sold.admin)
     assert (preview["items"][0]["amount"], preview["not_covered"]) == (10, 3)
+    staff = f"/api/v1/admin/users/{sold.bob_id}/staff"
+    assert (await sold.node.post(staff, {"staff_of": ["berlin"]}, sold.admin)).ok
+    assert await sold.get(path, sold.bob) == preview | {"items": []}
     assert [warning["code"] for warning in (await sold.grant(7, **MONTHLY))["warnings"]] == ["not-covered"]
     await sold.post(f"{booking}/move", {"slots": 10}, sold.alice)
     assert await sold.totals("balance", "not_covered") == [10, 1]
