@@ -47,6 +47,9 @@ class MonthlyPlanView(Struct, frozen=True):
         str | None,
         Meta(description="The first date of a plan that has granted nothing yet. It equals `renews_on`."),
     ] = None
+    ends: Annotated[
+        bool, Meta(description="The membership ends before `renews_on`, so the plan does not renew.")
+    ] = False
 
 
 class MonthlyLimitView(Struct, frozen=True):

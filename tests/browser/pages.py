@@ -57,12 +57,6 @@ def _follows(url: str, event_type: str) -> bool:
     return event_type in url or event_type.rpartition(".")[0] in URL(url).query.get("type", "").split(",")
 
 
-def _follows(url: str, event_type: str) -> bool:
-    """Return whether a stream asks for the type, by its name or by its family. An empty type matches every stream."""
-    asked = URL(url).query.get("type", "").split(",")
-    return not event_type or event_type in asked or event_type.rpartition(".")[0] in asked
-
-
 @asynccontextmanager
 async def _logging_in(page: Page, event_type: str = "") -> AsyncIterator[None]:
     """After the block, wait for the user's event stream and screens."""

@@ -103,7 +103,10 @@ async def _clashes(
         if any(_holding(state, desks, booking)):
             overlaps.append((booking, _day_of(state, booking)))
     async for booking in paced(bookings, 1):
-        others = (*_holding(state, theirs, booking), *_booked_during(state, receiver_id, booking))
+        others: tuple[_Desk, ...] = (
+            *_holding(state, theirs, booking),
+            *_booked_during(state, receiver_id, booking),
+        )
         overlaps += ((other, _day_of(state, booking)) for other in others)
     first: dict[tuple[str, str], tuple[_Desk, int]] = {}
     async for other, day in paced(overlaps):

@@ -52,7 +52,9 @@ def choose_lots(transaction: Transaction, user_id: str, needs: Needs) -> list[Pu
             purchases += [_overdrawn(overdraft, item, amount) for item, amount in missing.items()]
         elif missing:
             needed = sum(needs[item] for item in items)
-            shortfall = Shortfall(unit, needed, needed - sum(missing.values()), next_renewal(accounts))
+            shortfall = Shortfall(
+                unit, needed, needed - sum(missing.values()), next_renewal(transaction.tables, accounts)
+            )
             if transaction.tables.version < gates.SHORTFALL_NAMES_REASON:
                 return shortfall
             return shortfall._replace(shortage=shortage_of(transaction, user_id, accounts, min(missing)))

@@ -137,6 +137,8 @@ async def test_last_administrator_is_not_blocked_and_her_plan_does_not_renew(off
     )
     path = f"{USERS}/{me['id']}/last-day"
     assert (await office.node.post(path, {"last_day": office.day(0)}, office.admin)).ok
+    (account,) = (await office.get("/api/v1/me/passes", office.admin))["balances"]
+    assert account["plan"]["ends"]
     await office.go_to(40, 12)
     key = AccountKey(me["id"], "", "day")
     assert office.state.passes.accounts[key].granted == 4

@@ -36,6 +36,7 @@ export const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
 
 export function planText(plan, unit) {
   const amount = amountText(plan.amount, unit);
+  if (plan.ends) return translate("passes.planEnds", { amount });
   if (plan.paused) return translate("passes.planPaused", { amount });
   if (plan.starts_on) return translate("passes.planStarts", { amount, date: dayText(plan.starts_on) });
   return translate("passes.planRenews", { amount, date: renewalDay(plan.renews_on) });

@@ -340,7 +340,9 @@ def _plan_text(balance: BalanceView) -> str:
     if plan is None:
         return ""
     when = f"starts on {plan.starts_on}" if plan.starts_on else f"renews on {plan.renews_on}"
-    if plan.paused:
+    if plan.ends:
+        when = "ends with the membership"
+    elif plan.paused:
         when = "paused while blocked"
     kind = "own-month plan" if plan.pays_for == "own-month" else "plan"
     return f"{kind} of {plan.amount:g} {when}"
