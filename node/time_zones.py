@@ -16,6 +16,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Offsets
+from deskraft.statemachine.spaces.time_zones.editions import record_at
 from deskraft.statemachine.state import State
 from deskraft.timezone_data import zone_with_offsets
 
@@ -67,9 +68,20 @@ def zone_of(name: str) -> ZoneInfo:
         return own_zone(name)
     built = _source.zones.get(name)
     if built is None or built[0] is not offsets:
-        changes = [(cell * CELL_SECONDS, offset * CELL_SECONDS) for cell, offset in offsets]
-        built = _source.zones[name] = offsets, zone_with_offsets(name, changes)
+        built = _source.zones[name] = offsets, _zone_with(name, offsets)
     return built[1]
+
+
+def zone_at(state: State, name: str, at_ms: int, revision: str) -> ZoneInfo:
+    """Return a time zone as it was at a change, so that the change's times read as they did then."""
+    history = state.zone_data.get(name, ())
+    number = max(0, record_at(history, at_ms, revision))
+    return _zone_with(name, history[number].offsets) if number < len(history) - 1 else zone_of(name)
+
+
+@lru_cache(maxsize=512)
+def _zone_with(name: str, offsets: Offsets) -> ZoneInfo:
+    return zone_with_offsets(name, [(cell * CELL_SECONDS, offset * CELL_SECONDS) for cell, offset in offsets])
 
 
 def offsets_in_use(name: str) -> Offsets:

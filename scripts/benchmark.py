@@ -59,7 +59,7 @@ Without --case: office, worst, growth, and availability, history, book and mix b
 cases:
   office        100 and 1,000 seats with rules on; 100 people read a day, ask for suggestions, book, read their history
                 and cancel, without pauses and at 450 requests a second; --rounds times, in turn with the last release;
-                then 1,000 open pages on two of the nodes
+                then 1,000 open pages on two of the nodes; then the bell at ten times the events, and a calendar feed
   heavy         the office of 1,000 seats over TLS, with 2,000 event streams, yearly reports and a backup; without
                 pauses and at 450 requests a second; also the cores that the streams take
   flood         the office of 1,000 seats at 450 requests a second, while one caller keeps 100 expensive reads on the leader

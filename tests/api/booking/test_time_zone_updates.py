@@ -156,6 +156,18 @@ async def test_pages_and_commands_get_the_offsets_of_the_log(node, install, othe
     assert zone_of(berlin) is ZoneInfo(BERLIN)
 
 
+async def test_history_and_bell_keep_the_local_time_that_was_booked(node, install):
+    await restart(node)
+    alice = await node.user()
+    booking = await book(node, alice)
+    install("2026b", other="Asia/Dubai")
+    await restart(node)
+    steps = (await expect_ok(await node.get(f"{BOOKINGS}/{booking['id']}/history", alice)))["items"]
+    times = ["2026-12-01T10:00:00+03:00", "2026-12-01T10:00:00+04:00"]
+    assert [step["starts_at"] for step in steps] == times
+    assert [data["starts_at"] for _, data in await bell(node, alice)] == times[::-1]
+
+
 async def test_everybody_gets_one_calendar_update_and_answers_stay(team, install):
     await restart(team.node)
     await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=5")
