@@ -30,19 +30,23 @@ def timezone_release(name: str) -> str:
     `zoneinfo` takes a zone that its search path lacks from the `tzdata` package. A database that was built from
     a checkout calls itself "2026b-14-g1a2b3c4" or "unknown".
     """
-    is_on_path = any(Path(folder, name).is_file() for folder in zoneinfo.TZPATH)
-    release = re.match(r"[0-9]{4}[a-z]{1,8}", timezone_data() if is_on_path else _bundled_version())
+    folder = next((Path(folder) for folder in zoneinfo.TZPATH if Path(folder, name).is_file()), None)
+    release = re.match(r"[0-9]{4}[a-z]{1,8}", _bundled_version() if folder is None else _version_in(folder))
     return release[0] if release else ""
 
 
 def _installed_version() -> str:
     for folder in map(Path, zoneinfo.TZPATH):
-        if (folder / "tzdata.zi").exists():
-            with (folder / "tzdata.zi").open(encoding="utf-8") as file:
-                return file.readline().rpartition(" ")[2].strip()
-        if (folder / "UTC").exists():
-            return ""
+        if (folder / "tzdata.zi").exists() or (folder / "UTC").exists():
+            return _version_in(folder)
     return _bundled_version()
+
+
+def _version_in(folder: Path) -> str:
+    if not (folder / "tzdata.zi").exists():
+        return ""
+    with (folder / "tzdata.zi").open(encoding="utf-8") as file:
+        return file.readline().rpartition(" ")[2].strip()
 
 
 def _bundled_version() -> str:

@@ -18,7 +18,7 @@ from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Offsets
 from deskraft.statemachine.spaces.time_zones.editions import record_at
 from deskraft.statemachine.state import State
-from deskraft.timezone_data import zone_with_offsets
+from deskraft.timezone_data import timezone_release, zone_with_offsets
 
 # The bookable years. Within them, all UTC offsets are whole cells.
 FIRST_YEAR = 2000
@@ -98,9 +98,13 @@ def _logged_offsets(name: str) -> Offsets | None:
 def own_zone(name: str) -> ZoneInfo:
     """Return a zone from this node's time zone database. Raises UnknownZoneError."""
     try:
-        return ZoneInfo(name)
+        zone = ZoneInfo.no_cache(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
         raise UnknownZoneError(name) from None
+    timezone_release(
+        name
+    )  # Cache the release now: after an update of the files, it would be that of other data.
+    return zone
 
 
 def own_offsets(name: str) -> Offsets:

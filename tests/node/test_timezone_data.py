@@ -95,16 +95,17 @@ def test_zone_built_from_offsets_agrees_with_the_database_around_every_change(na
 
 
 @pytest.mark.parametrize(
-    ("version", "release"), [("2026b", "2026b"), ("2026b-14-g1a2b3c4", "2026b"), ("unknown", "")]
+    ("version", "release"), [("2026b", "2026b"), ("2026b-14-g1a2b3c4", "2026b"), ("unknown", ""), ("", "")]
 )
 def test_release_is_read_from_the_database_that_has_the_zone(tmp_path, monkeypatch, version, release):
-    (tmp_path / "tzdata.zi").write_text(f"# version {version}\n", encoding="utf-8")
-    (tmp_path / "UTC").touch()
+    if version:
+        (tmp_path / "tzdata.zi").write_text(f"# version {version}\n", encoding="utf-8")
+    (tmp_path / "Iceland").touch()
     with monkeypatch.context() as patch:
         patch.setenv("PYTHONTZPATH", str(tmp_path))
         patch.setattr(zoneinfo, "TZPATH", (str(tmp_path),))
         prefer_newer_timezone_data()
-        releases = timezone_release("UTC"), timezone_release("Europe/Berlin")
+        releases = timezone_release("Iceland"), timezone_release("Europe/Berlin")
     timezone_data.cache_clear()
     timezone_release.cache_clear()
     assert releases == (release, tzdata.IANA_VERSION)

@@ -123,7 +123,7 @@ def _read_time_zone_variables() -> None:
     if "PYTHONTZPATH" in os.environ:
         zoneinfo.reset_tzpath()
         zoneinfo.ZoneInfo.clear_cache()
-        _module("api.core.local_time").zone_of.cache_clear()
+        _module("node.time_zones").own_zone.cache_clear()
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import zoneinfo
 from collections.abc import Callable, Iterator, Sequence
 from importlib.resources import files
 from pathlib import Path
+from types import SimpleNamespace
 from zoneinfo import ZoneInfo
 
 import msgspec
@@ -23,7 +24,7 @@ from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from deskraft.timezone_data import prefer_newer_timezone_data
 from scripts.tools.small_limits import limited
-from tests.api.conftest import Node
+from tests.api.conftest import Node, expect_problem
 from tests.api.support.bookings import post_booking
 from tests.api.support.paths import BOOKINGS, SERIES
 from tests.api.support.responses import expect_ok
@@ -39,7 +40,8 @@ def install(monkeypatch):
     """Yield a function that gives the node other data, in which `zone` has the offsets of the zone `other`."""
 
     def data(release, zone=MOSCOW, other=MOSCOW):
-        monkeypatch.setattr(time_zones, "ZoneInfo", lambda name: ZoneInfo(other if name == zone else name))
+        database = SimpleNamespace(no_cache=lambda name: ZoneInfo(other if name == zone else name))
+        monkeypatch.setattr(time_zones, "ZoneInfo", database)
         monkeypatch.setattr(noting, "timezone_release", lambda _: release)
         time_zones.own_zone.cache_clear()
 
@@ -109,6 +111,14 @@ async def test_node_that_lacks_a_zone_serves_it_from_the_log(node, install):
     await restart(node)
     install("2026b", other="Nowhere/Known")
     assert (await book(node, await node.user()))["starts_at"] == "2026-12-01T10:00:00+03:00"
+
+
+async def test_zone_that_both_the_node_and_the_log_lack_is_named_in_a_503(node, install):
+    install("2026b", other="Nowhere/Known")
+    problem = await expect_problem(
+        await node.get("/api/v1/spaces/hq/availability?date=2026-12-01"), 503, "unavailable"
+    )
+    assert MOSCOW in problem["detail"]
 
 
 @EAST_AND_WEST
