@@ -77,3 +77,17 @@ async def test_wrong_password_is_final_after_unknown_outcome(node: FakeNode, cli
     node.on("POST /api/v1/auth/login", UNKNOWN, problem(401, "wrong-credentials"))
     with pytest.raises(Unauthenticated):
         await client.login("ada", "wrong")
+
+
+async def test_invitations_in_several_parts_are_repeated_with_the_errors_key(
+    node: FakeNode, client: Client
+) -> None:
+    path, part = "/api/v1/admin/invitations/people", ok({"items": [], "remaining": 0})
+    node.on(f"POST {path}", part, UNKNOWN, problem(403, "forbidden"), part)
+    user_ids = [f"user-{number}" for number in range(1_001)]
+    with pytest.raises(OutcomeUnknown) as caught:
+        await client.people.invite_people(user_ids)
+    await client.people.invite_people(user_ids, key=caught.value.key)
+    first, second, *others = [seen.headers["idempotency-key"] for seen in node.seen if seen.path == path]
+    assert first != second
+    assert others == [second, first, second]

@@ -30,6 +30,7 @@ async def test_code_sets_password_once_and_ends_sessions(
     args = ["cluster", "recovery-code", "Admin", "--secret-file", str(file), "--password", "--json"]
     body = {"code": json.loads(CliRunner().invoke(main, args).stdout)["code"], "new_password": NEW}
 
+    assert (await node.post("/api/v1/auth/reset/check", {"code": body["code"]})).status == 204
     await expect_problem(await node.post(CONFIRM, body | {"new_password": "password"}), 422, "weak-password")
     for _ in range(2):
         assert (await node.client.post(CONFIRM, json=body, headers={"Idempotency-Key": "key"})).status == 204

@@ -56,7 +56,9 @@ async def test_reset_code_expires_after_30_minutes(node: Node) -> None:
     await register_with_trusted_address(node)
     assert (await node.post(RESET, {"login": "alice"})).status == 202
     code = mailed_reset_code(node)
+    assert (await node.post(f"{RESET}/check", {"code": code})).status == 204
     node.replica.advance(RESET_MS / 1000)
+    await expect_problem(await node.post(f"{RESET}/check", {"code": code}), 403, "reset-ended")
     await expect_problem(
         await node.post(CONFIRM_RESET, {"code": code, "new_password": NEW_PASSWORD}), 403, "reset-ended"
     )

@@ -105,7 +105,7 @@ export async function assign({ space, date }, person = null) {
       outages,
       el(
         "div",
-        { class: "desk-pair" },
+        { class: "stack" },
         field(translate("mine.awayFrom"), from),
         field(translate("mine.awayTo"), until, words("noEndHint")),
       ),

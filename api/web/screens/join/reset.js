@@ -42,10 +42,13 @@ async function offerLink() {
 }
 
 /** Build the notice about a link that is no longer valid, and the way to get another. */
-const offerAnother = async (problem) => [
-  el("p", { class: "bad", role: "alert", text: problemText(problem) }),
-  await offerLink(),
-];
+const offerAnother = async (problem) =>
+  el(
+    "div",
+    { class: "stack" },
+    el("p", { class: "bad", role: "alert", text: problemText(problem) }),
+    await offerLink(),
+  );
 
 /** Build the form for the new password, unless the link is known to be dead. */
 async function openLink(code, body) {
