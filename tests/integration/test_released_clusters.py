@@ -88,7 +88,9 @@ async def test_backup_of_earlier_release_restores_all_data(release, tmp_path):
     recording, clock = cluster_fixture.unpack(release, tmp_path)
     shutil.rmtree(tmp_path / "data")
     key = RecoveryKey.from_text((tmp_path / cluster_fixture.RECOVERY_KEY).read_text())
-    restore_cluster(tmp_path / cluster_fixture.BACKUP, load_config(tmp_path / "cluster.yml"), key)
+    restore_cluster(
+        tmp_path / cluster_fixture.BACKUP, load_config(tmp_path / "cluster.yml"), key, revoke_access=False
+    )
     async with cluster_fixture.started(tmp_path, clock) as cluster:
         await cluster.wait_for_version(VERSION)
         call = Caller(cluster, {})
