@@ -165,7 +165,7 @@ async def test_old_backup_restores_all_data(tmp_path):
     data = unpack(tmp_path)
     for name in API_PORTS:
         shutil.rmtree(data / name)
-    deskraft("cluster", "restore", BACKUP, "--config", tmp_path / "cluster.yml")
+    deskraft("cluster", "restore", BACKUP, "--config", tmp_path / "cluster.yml", "--keep-access")
     async with started(tmp_path, stopped_clock(tmp_path)) as cluster:
         # Every restore invalidates existing sessions.
         assert (await refresh("ada")).status == 401
