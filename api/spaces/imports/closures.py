@@ -50,6 +50,8 @@ def plan_closures(
             ledger.skip(row, reason)
             return
         days = replace(_days(row, rules), open_closed=open_closed)
+        if not days.holiday and key_of(row.get("kind")) != ("hours" if days.opens else "closure"):
+            ledger.ignore(row, "kind")
         if row.get("opens") or row.get("closes"):
             ledger.ignore(row, "hours")
         try:
