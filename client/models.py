@@ -44,6 +44,7 @@ Hours = spaces.HoursView
 SpecialDays = spaces.SpecialDaysView
 Policy = spaces.PolicyView
 ZoneRules = spaces.ZoneRulesView
+Override = spaces.OverrideView
 GroupPolicy = spaces.GroupPolicyView
 DayPart = spaces.DayPartView
 Outage = bookings.OutageView

@@ -6,7 +6,8 @@
 - Each minute of a seat counts once: a walk-in is not credited with the part of the slot that the previous user occupied.
 - Bookings cancelled unused are counted separately, and so are no-shows (bookings released for lack of a check-in).
 - Bookings that staff has not approved are not counted.
-- Reports use the current zones, groups and group members, also for past bookings.
+- A booking counts only outside lost time, and with the kind and zone that its seat then had (`node.space_past`).
+- Reports use the current groups and group members, also for past bookings.
 - A user counts once in each row; a guest counts once for each booking.
 - An anonymised booking (retention period over, account or guest erased) keeps its count and hours but has no person, so its row
   has `people_incomplete` set.
@@ -24,10 +25,11 @@ import asyncio
 from array import array
 from bisect import bisect_right
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from functools import cache, partial
 from itertools import compress
+from operator import not_
 from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo
 
@@ -35,6 +37,7 @@ from deskraft.node.archive.columns import BATCH_ROWS, CONTINUES, NO_PERSON, Batc
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
 from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
 from deskraft.node.seat_usage import read_usage, runs_of, sliced
+from deskraft.node.space_past import SpacePast
 from deskraft.node.time_zones import zone_of
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive.rows import segment_of
@@ -44,7 +47,7 @@ from deskraft.statemachine.booking.assignments.days import Period, day_at, reach
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
-from deskraft.statemachine.spaces.spaces.closing import day_start, open_cells, timetable_of
+from deskraft.statemachine.spaces.spaces.closing import day_start
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
@@ -146,7 +149,11 @@ class _Parts:
     """Groups bookings into `_Part` objects by the keys of their report rows."""
 
     def __init__(
-        self, state: State, spans: Sequence[Span], by: By, groups: dict[int, tuple[str, ...]]
+        self,
+        pasts: Mapping[str, SpacePast],
+        spans: Sequence[Span],
+        by: By,
+        groups: dict[int, tuple[str, ...]],
     ) -> None:
         parts: dict[tuple[str, ...], _Part] = defaultdict(_Part)
         self._zones = {span.space.id: zone_of(span.space.timezone) for span in spans}
@@ -154,14 +161,14 @@ class _Parts:
         def of_start(zone: ZoneInfo, cell: int) -> _Part:
             return parts[(datetime.fromtimestamp(cell * CELL_SECONDS, zone).date().isoformat(),)]
 
-        def of_seat(space_id: str, seat_id: str) -> _Part:
-            details = state.spaces.details_of(space_id, seat_id)
-            return parts[(seat_id if by == "seat" else "" if details is None else details.zone,)]
+        def of_seat(space_id: str, seat_id: str, cell: int = 0) -> _Part:
+            return parts[(seat_id if by == "seat" else pasts[space_id].seat_at(seat_id, cell).zone,)]
 
         def of_lead(hours: int) -> _Part:
             return parts[(next((name for limit, name in LEADS if hours & ~CONTINUES < limit), LATER),)]
 
         self.by_keys, self._by = parts, by
+        self._pasts, self._of_seat_at = pasts, of_seat
         self._of_start, self._of_lead = cache(of_start), cache(of_lead)
         self._of_seat = cache(lambda space_id: cache(partial(of_seat, space_id)))
         self._of_person = cache(lambda person: parts[groups.get(person) or ("",)])
@@ -188,7 +195,7 @@ class _Parts:
             case "group":
                 part = self._of_person(stay.person)
             case "seat" | "zone":
-                part = self._of_seat(stay.space_id)(stay.seat_id)
+                part = self._of_seat_at(stay.space_id, stay.seat_id, stay.start_cell)
             case "lead":
                 part = self.by_keys[(FIXED,)] if stay.lead is None else self._of_lead(stay.lead)
             case "space":
@@ -213,7 +220,10 @@ class _Parts:
             return map(self._of_person, batch.people)
         if self._by == "lead":
             return map(self._of_lead, batch.leads)
-        return map(self._of_seat(batch.space_id), map(batch.seat_ids.__getitem__, batch.seats))
+        seat_ids = map(batch.seat_ids.__getitem__, batch.seats)
+        if self._pasts[batch.space_id].has_changed(batch.seat_ids):
+            return map(partial(self._of_seat_at, batch.space_id), seat_ids, batch.starts)
+        return map(self._of_seat(batch.space_id), seat_ids)
 
 
 async def _groups_by_person(state: State) -> dict[int, tuple[str, ...]]:
@@ -225,17 +235,26 @@ async def _groups_by_person(state: State) -> dict[int, tuple[str, ...]]:
     return groups
 
 
+async def pasts_of(state: State, spans: Iterable[Span]) -> dict[str, SpacePast]:
+    """Return the opening times and seats that applied within each span, by space id."""
+    return {
+        span.space.id: await SpacePast.read(state, span.space, (span.start_cell, span.end_cell))
+        for span in spans
+    }
+
+
 async def _batches(
-    state: State, archive: ArchiveReader | None, spans: Sequence[Span]
+    state: State, archive: ArchiveReader | None, spans: Sequence[Span], pasts: Mapping[str, SpacePast]
 ) -> AsyncIterator[Batch]:
     """Yield the bookings that may overlap the spans, keeping only rooms or only desks as each span specifies."""
     wants_rooms = {span.space.id: span.rooms for span in spans}
-    async for batch in all_batches(state, archive, spans):
-        rooms = state.spaces.rooms.get(batch.space_id, ())
-        is_seat_included = [(seat_id in rooms) == wants_rooms[batch.space_id] for seat_id in batch.seat_ids]
-        if all(is_seat_included):
+    async for whole in all_batches(state, archive, spans):
+        batch = pasts[whole.space_id].without_lost_time(whole)
+        are_rooms = pasts[batch.space_id].are_rooms(batch)
+        is_row_included = are_rooms if wants_rooms[batch.space_id] else list(map(not_, are_rooms))
+        if all(is_row_included):
             yield batch
-        elif any(is_row_included := [is_seat_included[seat] for seat in batch.seats]):
+        elif any(is_row_included):
             yield Batch(
                 *batch[:3],
                 *(array(column.typecode, compress(column, is_row_included)) for column in batch[3:]),
@@ -267,18 +286,20 @@ async def all_batches(
             await asyncio.sleep(0)
 
 
-def confirmed_time(state: State, batch: Batch, span: Span) -> Iterator[tuple[int, bool, int]]:
+def confirmed_time(past: SpacePast, batch: Batch) -> Iterator[tuple[int, bool, int]]:
     """Yield the person, whether the seat is a room, and the minutes within the span, for each confirmed booking that has some.
 
     Month's end and the monthly email both count their hours by this.
     """
     if batch.status != "confirmed":
         return
-    is_room = [state.spaces.is_room(batch.space_id, seat_id) for seat_id in batch.seat_ids]
-    for person, seat, start, cells in zip(batch.people, batch.seats, batch.starts, batch.cells, strict=True):
-        minutes = (min(start + cells, span.end_cell) - max(start, span.start_cell)) * CELL_MINUTES
+    first_cell, end_cell = past.cells
+    batch = past.without_lost_time(batch)
+    rows = zip(batch.people, past.are_rooms(batch), batch.starts, batch.cells, strict=True)
+    for person, is_room, start, cells in rows:
+        minutes = (min(start + cells, end_cell) - max(start, first_cell)) * CELL_MINUTES
         if minutes > 0:
-            yield person, is_room[seat], minutes
+            yield person, is_room, minutes
 
 
 def _with_person(state: State, booking: Booking) -> tuple[Booking, str]:
@@ -287,7 +308,9 @@ def _with_person(state: State, booking: Booking) -> tuple[Booking, str]:
     return booking, state.bookings.stay_id(booking.id) if booking.user_id == GUEST else booking.user_id
 
 
-async def _add_fixed_desks(state: State, span: Span, taken: dict[str, int], parts: _Parts) -> None:
+async def _add_fixed_desks(
+    state: State, span: Span, past: SpacePast, taken: dict[str, int], parts: _Parts
+) -> None:
     """Add the unbooked opening hours of fixed desks to `parts`.
 
     `taken` has a bitmap of the booked cells in the span for each seat with a fixed desk that the span covers.
@@ -300,18 +323,18 @@ async def _add_fixed_desks(state: State, span: Span, taken: dict[str, int], part
     ]
     if not desks:
         return
-    offsets, rules = store.zones[space.id].offsets, state.spaces.rules[space.id]
-    timetable, months = timetable_of(space, rules, offsets), rules.keep_history_months
+    offsets, months = store.zones[space.id].offsets, state.spaces.rules[space.id].keep_history_months
+    unavailable = {
+        desk.seat_id: taken[desk.seat_id] | past.lost(desk.seat_id) async for desk in sliced(desks)
+    }
     forgotten_before = cutoff_cell(state.now_ms, months) if months else 0
     for day in range(day_at(offsets, span.start_cell), day_at(offsets, span.end_cell - 1) + 1):
         start, end = max(day_start(offsets, day), span.start_cell), day_start(offsets, day + 1)
-        opened = open_cells(timetable, start, end)
-        opened &= opened >> opened.bit_count() % space.slot_cells  # Round down to whole slots.
+        opened = past.opened >> start - span.start_cell & (1 << end - start) - 1
         period = Period(offsets, start, end)
         async for desk in sliced(desks if opened else ()):
             if bits := period.held_by(desk) & opened:
-                bits &= ~state.occupancy.out_cells(space.id, desk.seat_id, start, end)
-                bits &= ~(taken[desk.seat_id] >> start - span.start_cell)
+                bits &= ~(unavailable[desk.seat_id] >> start - span.start_cell)
             if bits:
                 person = person_key(ERASED if end < forgotten_before else desk.user_id)
                 stay = Stay(space.id, desk.seat_id, person, None, start, bits.bit_count())
@@ -320,29 +343,27 @@ async def _add_fixed_desks(state: State, span: Span, taken: dict[str, int], part
 
 
 async def _count(state: State, archive: ArchiveReader | None, spans: Sequence[Span], by: By) -> _Parts:
-    parts = _Parts(state, spans, by, await _groups_by_person(state) if by == "group" else {})
+    pasts = await pasts_of(state, spans)
+    parts = _Parts(pasts, spans, by, await _groups_by_person(state) if by == "group" else {})
     overlaps, edges = {}, {}
     for span in spans:
         space_id, cells = span.space.id, (span.start_cell, span.end_cell)
-        seat_ids = [
-            seat_id
-            for seat_id in state.occupancy.seat_ids(space_id)
-            if state.spaces.is_room(space_id, seat_id) == span.rooms
-        ]
+        past = pasts[space_id]
+        seat_ids = past.seat_ids(rooms=span.rooms)
         fixed = {seat_id for seat_id in seat_ids if state.assignments.of_seat(space_id, seat_id)}
         _, used = await read_usage(state, archive, space_id, cells, booked_seats=(), used_seats=seat_ids)
         shared = [seat_id for seat_id in seat_ids if used[seat_id] or seat_id in fixed]
         booked, _ = await read_usage(state, archive, space_id, cells, booked_seats=shared, used_seats=())
         taken = {seat_id: booked[seat_id] | used[seat_id] async for seat_id in sliced(fixed)}
-        await _add_fixed_desks(state, span, taken, parts)
+        await _add_fixed_desks(state, span, past, taken, parts)
         overlaps[space_id] = Overlaps(
             {
-                seat_id: list(runs_of(booked[seat_id] & used[seat_id], cells[0]))
+                seat_id: list(runs_of(booked[seat_id] & used[seat_id] & ~past.lost(seat_id), cells[0]))
                 async for seat_id in sliced(shared)
             }
         )
         edges[space_id] = midnights(span.space.timezone, *cells) if by == "day" else list(cells)
-    async for batch in _batches(state, archive, spans):
+    async for batch in _batches(state, archive, spans, pasts):
         overlaps[batch.space_id].note(batch)
         within, stays = cut_at(batch, edges[batch.space_id])
         parts.add(within)

@@ -22,6 +22,7 @@ EXPIRY = "expiry of sessions and keys"
 ERASURE = "erasure of accounts"
 UNLINKING = "deletion of a removed provider's links"
 SWEEP = "archive sweep"
+PAST = "record of earlier settings"
 FEED_OVERFLOW = "count of events that sinks missed"
 
 NO_STEP = -1  # The position between steps. An exception raised there cannot be skipped.

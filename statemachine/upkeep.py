@@ -16,6 +16,7 @@ from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
 from deskraft.statemachine.accounts.users import authorship
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import sweep
+from deskraft.statemachine.booking.past import recording as past
 from deskraft.statemachine.budget import allow_upkeep
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.sinks import rules as sinks
@@ -26,7 +27,7 @@ from deskraft.statemachine.protocol import (
     Batch,
 )
 from deskraft.statemachine.registry import TIMER_HANDLERS
-from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP, UNLINKING
+from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, PAST, SWEEP, UNLINKING
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import PREFIX_LENGTH
 
@@ -34,6 +35,7 @@ from deskraft.statemachine.store.timers import PREFIX_LENGTH
 def before_commands(tables: Tables, context: ApplyContext, batch: Batch, payload: bytes) -> None:
     """Advance the clock to the entry's timestamp, and run the due deletions, timers and archive sweep."""
     steps = tables.steps
+    tables.past.replaced.is_open = tables.version >= gates.PAST_KEPT
     _clean_up(tables, context)
     allow_upkeep(context, tables.version)
     fire_timers(tables, context)
@@ -74,9 +76,15 @@ def _has_expired_rows(tables: Tables) -> bool:
 
 
 def after_commands(tables: Tables, context: ApplyContext) -> None:
-    """Advance the sinks' cursors past the events that this entry's events will evict from the feed."""
+    """Advance the sinks' cursors past the events that this entry's events will evict from the feed, and store earlier settings."""
     if context.events and tables.steps.upkeep(FEED_OVERFLOW):
         sinks.make_room(tables, context.events, context.index)
+    replaced = tables.past.replaced
+    replaced.is_open = False
+    if replaced.has_records:
+        if tables.steps.upkeep(PAST):
+            past.record(tables, context)
+        replaced.clear()
 
 
 def due_ms(tables: Tables) -> int | None:

@@ -15,7 +15,6 @@ from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
-from deskraft.api.core.views.pass_warnings import exempted_users, paying_users
 from deskraft.api.core.views.people import person_view
 from deskraft.api.core.views.unusable_passes import Spending, usable_accounts
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
@@ -130,7 +129,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 async def change_members(context: RequestContext, body: MembersBody) -> web.Response:
     """The changes are applied atomically. Existing bookings are kept.
 
-    The response is 200 with `warnings` if a user who needed passes can now book without them, and otherwise 204.
+    The response has `warnings` if a user can no longer spend passes that they hold.
     """
     user_ids = (*body.add, *body.remove)
     if len(set(user_ids)) < len(user_ids):
@@ -142,12 +141,9 @@ async def change_members(context: RequestContext, body: MembersBody) -> web.Resp
     caller = replica.state.accounts.users.get(context.identity().user_id)
     # The state machine rejects the command from non-administrators.
     is_admin = caller is not None and caller.role == "admin"
-    paid_before = paying_users(replica.state, user_ids) if is_admin else []
     usable_before = usable_accounts(replica.state, user_ids) if is_admin else []
     outcome = await submit(context, command, body, translate=_api_error)
-    warnings = exempted_users(replica.state, paid_before)
-    warnings += Spending(replica.state).warnings(usable_before)
-    return warnings_response(warnings, outcome.index)
+    return warnings_response(list(Spending(replica.state).warnings(usable_before)), outcome.index)
 
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:

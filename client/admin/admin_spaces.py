@@ -18,10 +18,11 @@ from typing import TYPE_CHECKING, Any, Literal
 from urllib.parse import quote
 
 from msgspec import Struct
+from msgspec.structs import asdict
 
 from deskraft.client._blocking import Blocking, call
 from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
-from deskraft.client.models import DayPart, GroupPolicy, Hours, Outage, Policy, SeatField, ZoneRules
+from deskraft.client.models import DayPart, GroupPolicy, Hours, Outage, Override, Policy, SeatField, ZoneRules
 from deskraft.wire import spaces
 
 if TYPE_CHECKING:
@@ -50,9 +51,11 @@ class Agreed(Struct, frozen=True):
 NOTHING_AGREED = Agreed()
 
 
-def policy_body(policy: Policy) -> dict[str, int | bool]:
-    """Convert a policy to its request body, omitting the limits that are not set."""
-    return {name: value for name in policy.__struct_fields__ if (value := getattr(policy, name))}
+def policy_body(policy: Override | Policy) -> dict[str, object]:
+    """Convert a group's or user's limits to their request body. A `Policy` sets only its limits that are on."""
+    if isinstance(policy, Override):
+        return asdict(policy)
+    return {name: value or None for name, value in asdict(policy).items()}
 
 
 class Premises:

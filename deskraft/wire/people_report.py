@@ -30,13 +30,15 @@ class SaleView(Struct, frozen=True):
 
 
 class FlatRateView(Struct, frozen=True):
-    """A space that requires passes, in which a member books without them today. Earlier policies are not stored."""
+    """A space that requires passes, in which a member books without them, with the first and last date within the report's dates."""
 
     space_id: str
     group: Annotated[
         GroupNameView | None,
         Meta(description="The group whose policy exempts the member; null for a personal policy."),
     ]
+    date: str = ""
+    until: str = ""
 
 
 class FixedDeskPeriodView(Struct, frozen=True):

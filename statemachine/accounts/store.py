@@ -19,6 +19,7 @@ from deskraft.statemachine.accounts.sso.store import SsoStore
 from deskraft.statemachine.accounts.tokens.model import AccessToken
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import AccountStatus, User
+from deskraft.statemachine.booking.past.store import Replaced
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.limits import RESET_MS
 from deskraft.statemachine.store.discarded import Discarded
@@ -58,8 +59,15 @@ class AccountStore:
     """Users, groups, account statuses, sessions, failed log-ins and calendar feeds."""
 
     def __init__(
-        self, views: LivingViews, changes: LastChanges, sso: SsoStore, discarded: Discarded, meter: ScanMeter
+        self,
+        views: LivingViews,
+        changes: LastChanges,
+        sso: SsoStore,
+        discarded: Discarded,
+        meter: ScanMeter,
+        replaced: Replaced,
     ) -> None:
+        self._replaced = replaced
         self._meter = meter
         self._discarded = discarded
         self._sso = sso
@@ -118,6 +126,8 @@ class AccountStore:
         if before is None:
             self.user_ids.append(user.id)
         else:
+            if self._replaced.is_open:
+                self._replaced.users.setdefault(user.id, before)
             if before.role != user.role:
                 self._changes.note(user.id)  # An administrator's bookings show no cancellation deadline.
             for view in self._views.all():
@@ -170,6 +180,8 @@ class AccountStore:
         """Remove a user's account status."""
         self._changes.note(user_id)  # Groups and staff rights decide the deadlines that bookings show.
         before = self.statuses.pop(user_id, None)
+        if self._replaced.is_open:
+            self._replaced.statuses.setdefault(user_id, before)
         for group_id in () if before is None else before.groups:
             del self.members[group_id][user_id]
             if not self.members[group_id]:
@@ -178,7 +190,9 @@ class AccountStore:
     def put_own_limits(self, limits: OwnLimits) -> None:
         """Store a user's personal booking limits, or delete the record if the limits are empty."""
         self._changes.note(limits.user_id)  # Bookings show the deadline of a personal policy.
-        self.own_limits.pop(limits.user_id, None)
+        before = self.own_limits.pop(limits.user_id, None)
+        if self._replaced.is_open:
+            self._replaced.limits.setdefault(limits.user_id, before)
         if limits != OwnLimits(limits.user_id):
             self.own_limits[limits.user_id] = limits
 

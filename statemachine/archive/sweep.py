@@ -19,6 +19,7 @@ from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS, rooms_key
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.passes.retention import purge_places
+from deskraft.statemachine.booking.past.recording import purge_users
 from deskraft.statemachine.booking.policies import MINUTE_MS, policy_for
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS, ARCHIVE_STEP
@@ -195,14 +196,15 @@ def _append(tables: Tables, facts: Facts, owner: str, personal: Personal) -> Non
 
 
 def _finish(tables: Tables) -> None:
-    """Finish a sweep and apply the retention periods. If the pass ledger is not fully processed yet, later log entries process the rest."""
+    """Finish a sweep and apply the retention periods. Later entries process the rest of a long ledger or of many earlier flat rates."""
     archive, now_ms = tables.archive, tables.now_ms
     cutoffs = {
         rules.space_id: cutoff_cell(now_ms, rules.keep_history_months)
         for rules in tables.spaces.rules.values()
         if rules.keep_history_months
     }
-    if not purge_places(tables, cutoffs):
+    is_ledger_done = tables.past.swept or purge_places(tables, cutoffs)
+    if not (is_ledger_done and purge_users(tables, cutoffs)):
         return
     tables.bookings.steps.compact()
     archive.expire_usage(now_ms // CELL_MS)

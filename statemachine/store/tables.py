@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.bookings.alternatives import Finder
 from deskraft.statemachine.booking.bookings.store import BookingStore
 from deskraft.statemachine.booking.checkin.store import CheckInStore
 from deskraft.statemachine.booking.passes.store import PassStore
+from deskraft.statemachine.booking.past.store import PastStore
 from deskraft.statemachine.booking.rooms.invitation_store import InvitationStore
 from deskraft.statemachine.booking.rooms.store import MeetingStore
 from deskraft.statemachine.booking.undo.store import UndoStore
@@ -84,12 +85,15 @@ class Tables:
         self.meter = ScanMeter()  # Charges table scans to the work budget. Not replicated.
         self.timers = Timers()
         self.steps = Steps(self.timers)  # Progress within the current entry. Not replicated.
-        self.sso = SsoStore()
-        self.accounts = AccountStore(self.views, self.changes, self.sso, self.discarded, self.meter)
+        self.past = PastStore()
+        self.sso = SsoStore(self.past.replaced)
+        self.accounts = AccountStore(
+            self.views, self.changes, self.sso, self.discarded, self.meter, self.past.replaced
+        )
         self.registration = RegistrationStore(self.timers)
         self.held_rows = HeldRowStore(self.meter)
         self.departures = DepartureStore(self.timers, self.changes)
-        self.spaces = SpaceStore(self.changes)
+        self.spaces = SpaceStore(self.changes, self.past)
         self.occupancy = Occupancy(self.meter)
         self.assignments = self.occupancy.assignments
         self.alternatives = Finder(self.occupancy)

@@ -119,10 +119,9 @@ async def test_holidays_offer_next_year_in_december(node, open_page):
 
 
 @pytest.mark.parametrize(("has_history", "first"), [(False, SUNDAY), (True, "2026-10-26")])
-async def test_occupancy_states_its_basis_and_begins_with_the_first_data(node, open_page, has_history, first):
+async def test_occupancy_begins_with_the_first_data(node, open_page, has_history, first):
     if has_history:
         table = "seat,guest,starts_at,ends_at\nA1,Vera,2026-11-10 10:00,2026-11-10 11:00"
         assert (await import_table(node, "bookings", table, history=True))["added"] == 1
     page = await admin_screen(node, open_page, "admin/reports")
-    await expect(page.locator("main")).to_contain_text("counted with today’s seats and opening hours")
     await expect(page.locator("main [type=date]").first).to_have_value(first)

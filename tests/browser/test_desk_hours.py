@@ -156,7 +156,7 @@ async def test_cancel_all_of_a_new_series_warns_of_hours_that_expired_since_book
     await cancel_after_renewal(node, page, cancel_all, "for 3 of these bookings")
 
 
-async def test_new_group_policy_copies_the_switch_and_unusable_days_are_named(node, page):
+async def test_new_group_policy_inherits_the_switch_and_unusable_days_are_named(node, page):
     await require_passes(node, 3)
     admin = await node.admin()
     await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
@@ -164,8 +164,9 @@ async def test_new_group_policy_copies_the_switch_and_unusable_days_are_named(no
     await page.get_by_role("switch", name="Charge desks by the hour").check()
     await page.locator("details", has_text="Team").locator("summary").click()
     await page.get_by_role("button", name="Edit: Team").click()
+    await page.locator("dialog[open]").get_by_role("switch", name="Limit booking length").check()
     await submit_dialog(page)
     await page.get_by_role("button", name="Save", exact=True).click()
     await expect(page.locator("#toasts")).to_contain_text("Desk days can’t be spent by: alice.")
     (team,) = (await expect_ok(await node.get(HQ, admin)))["space"]["group_policies"]
-    assert team["policy"]["desks_by_hour"]
+    assert team["policy"]["inherited"]["desks_by_hour"]

@@ -137,16 +137,17 @@ async def test_group_books_without_prepaid_passes_only_if_exemption_is_switched_
     await save.click()
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
     await old_save.wait_for_element_state("hidden")  # The form is replaced after the toast appears.
-    assert (await expect_ok(await node.get(HQ, admin)))["warnings"] == []
     await page.get_by_role("button", name="Edit: Team").click()
     waiver = page.get_by_role("switch", name="Books without passes")
     await expect(waiver).not_to_be_checked()
     await waiver.check()
     await submit_dialog(page)
-    await save.click()
-    await expect(page.locator("[data-exempt]")).to_have_text("Booking without passes: Group “Team”.")
-    await page.evaluate("location.hash = '#/desk/passes'")
-    await expect(page.locator(".passes [data-exempt]")).to_contain_text("Team")
+    async with page.expect_response(
+        lambda response: response.request.method == "PATCH" and "dry" not in response.url
+    ):
+        await save.click()
+    (team,) = (await expect_ok(await node.get(HQ, admin)))["space"]["group_policies"]
+    assert (team["policy"]["passes_required"], team["policy"]["horizon_days"]) == (False, 60)
 
 
 async def test_converting_desk_to_room_first_warns_about_its_fixed_desk_assignment(node: Node, page) -> None:

@@ -254,17 +254,17 @@ async def test_invited_walk_in_and_the_front_desk_type_her_name_only_once(node, 
     await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
 
 
-async def test_saving_a_persons_limits_without_hourly_desks_warns(node, page):
+async def test_charging_a_person_by_the_day_also_allows_one_desk_at_a_time(node, page):
     await open_admin_view(page, f"people?id={await id_of(node, await sell_hours(node))}")
     await page.reload()
     await page.locator("li[data-space=hq] button").click()
     dialog = page.locator("dialog[open]")
-    await dialog.get_by_label("Charge desks by the hour").uncheck()
-    await dialog.get_by_label("One desk per person at a time").check()
+    await dialog.get_by_role("switch", name="Charge desks by the hour").uncheck()
+    await expect(dialog.get_by_role("switch", name="One desk per person at a time")).to_be_checked()
     async with page.expect_response("**/limits") as saved:
         await dialog.get_by_role("button", name="Save").click()
     assert (await saved.value).status == 204
-    await expect(page.get_by_text("Desks cost days, not hours, for: alice")).to_be_visible()
+    await expect(page.locator("li[data-space=hq]")).to_contain_text("Charge desks by the hour: off")
 
 
 async def test_dialog_of_a_visitor_offers_has_left_and_keeps_cancel_in_its_menu(node, open_page):

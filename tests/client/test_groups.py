@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from tests.client.fake import FakeNode, no_content, ok, problem
+from tests.client.fake import FakeNode, ok, problem
 from tests.client.support.samples import ANN, HQ, MANAGED, SPACE, USERS, space_change
 from tests.client.support.shell import Shell, stdout_of
 
@@ -114,13 +114,19 @@ def test_group_and_user_limits_are_set_and_cleared(deskraft: Shell, node: FakeNo
     assert deskraft("space", "policy", "hq", "--as-others").exit_code == 2
 
     barred = {"starts_at": "2026-12-01T00:00:00Z", "ends_at": "2026-12-15T00:00:00Z"}
-    limits = {"policies": [{"space_id": "loft", "policy": {"gap_minutes": 60}}], "barred": barred}
     node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
     result = [{"space_id": "loft", "policy": SPACE["policy"] | {"horizon_days": None, "gap_minutes": 60}}]
     node.on(f"GET {USERS}/u-1", ok(ANN | {"limits": {"policies": result, "barred": barred}}))
     node.on(f"POST {USERS}/u-1/limits", ok({}))
-    assert "gap minutes 60 in loft, no seat until 2026-12-15" in stdout_of(deskraft("user", "show", "annie"))
+    assert "gap minutes 60, all other limits off in loft, no seat until 2026-12-15" in stdout_of(
+        deskraft("user", "show", "annie")
+    )
     stdout_of(deskraft("user", "limit", "annie", "hq", "--weekly-minutes", "2400"))
+    stdout_of(
+        deskraft(
+            "user", "limit", "annie", "loft", "--no-passes", "--gap-minutes", "0", "--inherit", "horizon-days"
+        )
+    )
     stdout_of(deskraft("user", "limit", "annie", "loft", "--as-others"))
     stdout_of(deskraft("user", "bar", "annie", "--lift"))
     stdout_of(
@@ -130,18 +136,22 @@ def test_group_and_user_limits_are_set_and_cleared(deskraft: Shell, node: FakeNo
     )
     sent = [each.body for each in node.asked(f"POST {USERS}/u-1/limits")]
     hq = {"space_id": "hq", "policy": {"weekly_minutes": 2400}}
+    flat_rate = {"passes_required": False, "gap_minutes": 0, "horizon_days": None}
     assert sent == [
-        {"policies": [*limits["policies"], hq], "barred": barred},
-        {"policies": [], "barred": barred},
-        {**limits, "barred": None},
-        {
-            **limits,
-            "barred": {"starts_at": "2026-12-01T00:00:00+03:00", "ends_at": "2026-12-15T00:00:00+03:00"},
-        },
+        {"policies": [{"space_id": "loft", "policy": {}}, hq]},
+        {"policies": [{"space_id": "loft", "policy": flat_rate}]},
+        {"policies": []},
+        {"barred": None},
+        {"barred": {"starts_at": "2026-12-01T00:00:00+03:00", "ends_at": "2026-12-15T00:00:00+03:00"}},
     ]
     for wrong in (("--from", "2026-12-01T00:00+03:00"), ("--from", "tomorrow", "--until", "later")):
         assert deskraft("user", "bar", "annie", *wrong).exit_code == 2
     assert deskraft("user", "limit", "annie", "hq").exit_code == 2
+    assert (
+        deskraft("user", "limit", "annie", "hq", "--gap-minutes", "5", "--inherit", "gap-minutes").exit_code
+        == 2
+    )
+    assert deskraft("space", "policy", "hq", "--inherit", "gap-minutes").exit_code == 2
 
 
 def test_cli_warns_when_change_lets_users_book_without_prepaid_passes(
@@ -164,29 +174,19 @@ def test_cli_warns_when_change_lets_users_book_without_prepaid_passes(
         assert json.loads(deskraft(*line, "--json").stdout)["warnings"][0]["code"] == "books-without-passes"
 
 
-def test_cli_shows_the_users_warnings_after_an_empty_response(deskraft: Shell, node: FakeNode) -> None:
-    warning = {"code": "desks-by-day", "detail": "annie pays days.", "space_id": "hq"}
-    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
-    node.on(f"GET {USERS}/u-1", ok(ANN), ok(ANN | {"warnings": [warning]}))
-    node.on(f"POST {USERS}/u-1/limits", no_content)
-    assert "Warning: annie pays days." in deskraft("user", "limit", "annie", "hq", "--passes-required").stderr
-
-
 LATER = {"later_minutes": 90, "later_switch": False}
 LATER_POLICY = SPACE["policy"] | {"horizon_days": None, "later_unset": None} | LATER
 
 
-@pytest.mark.parametrize(
-    ("command", "changed"), [("bar annie --lift", {}), ("limit annie hq --gap-minutes 5", {"gap_minutes": 5})]
-)
-def test_limits_of_later_release_survive_change_of_user(deskraft, node, command, changed):
+def test_limits_of_later_release_survive_change_of_user(deskraft, node):
     entry = {"space_id": "hq", "policy": LATER_POLICY} | LATER
     node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
     node.on(f"GET {USERS}/u-1", ok(ANN | {"limits": {"policies": [entry], "barred": None} | LATER}))
     node.on(f"POST {USERS}/u-1/limits", ok({}))
-    stdout_of(deskraft("user", *command.split()))
-    expected = {"policies": [entry | {"policy": LATER | changed}], "barred": None} | LATER
-    assert node.asked(f"POST {USERS}/u-1/limits")[0].body == expected
+    stdout_of(deskraft("user", "limit", "annie", "hq", "--gap-minutes", "5"))
+    assert node.asked(f"POST {USERS}/u-1/limits")[0].body == {
+        "policies": [entry | {"policy": {"gap_minutes": 5}}]
+    }
 
 
 @pytest.mark.parametrize("name", ["attic", "other"])
@@ -202,4 +202,5 @@ def test_rules_of_later_release_survive_change_of_same_or_other_entry(deskraft, 
     stdout_of(deskraft("space", "zone", "hq", name, "--passes-required"))
     stdout_of(deskraft("space", "field", "hq", name, "--name", "B"))
     entries = [seen.body[key][0] for key, seen in zip(stored, node.asked(f"PATCH {HQ}"), strict=True)]
-    assert all(LATER.items() <= entry.items() for entry in (*entries, entries[0]["policy"]))
+    assert all(LATER.items() <= entry.items() for entry in entries)
+    assert entries[0]["policy"] == ({"gap_minutes": 5} if name == "attic" else {})

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from msgspec import Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from deskraft.api.core.routing.bodies import Body, Name
-from deskraft.api.spaces.spaces.schemas import PolicyBody
+from deskraft.api.spaces.spaces.schemas import OverrideBody
 from deskraft.statemachine.limits import MAX_OWN_POLICIES, MAX_SPACES
 from deskraft.wire.fields import Instant
 
@@ -40,12 +40,10 @@ class StaffBody(Body, frozen=True):
 
 
 class OwnPolicyBody(Body, frozen=True):
-    """A user's own limits in a space, which replace the space's and groups' limits. Omitted limits do not
-    apply.
-    """
+    """A user's own limits in a space, which go over those of the user's groups and of the space."""
 
     space_id: Name
-    policy: PolicyBody
+    policy: OverrideBody
 
 
 class BarredBody(Body, frozen=True):
@@ -56,9 +54,10 @@ class BarredBody(Body, frozen=True):
 
 
 class LimitsBody(Body, frozen=True, omit_defaults=True):
-    """A user's own limits, which replace the previous ones. Where the user has none, the group's or space's
-    limits apply.
+    """Changes to a user's own limits. An omitted field is unchanged.
+
+    `policies` lists every space in which the user has own limits. A null `barred` lifts the ban.
     """
 
-    policies: Annotated[tuple[OwnPolicyBody, ...], Meta(max_length=MAX_OWN_POLICIES)] = ()
-    barred: BarredBody | None = None
+    policies: Annotated[tuple[OwnPolicyBody, ...], Meta(max_length=MAX_OWN_POLICIES)] | UnsetType = UNSET
+    barred: BarredBody | UnsetType | None = UNSET

@@ -16,6 +16,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
 from deskraft.api.core.transport.responses import json_response
 from deskraft.node.booking_statistics import LATER, LEADS, Figures, figures_of
+from deskraft.node.space_past import space_on
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import BookingFiguresView, BookingReportView
@@ -98,7 +99,8 @@ def chosen_spaces(context: RequestContext, state: State) -> list[Space]:
     space_id = query.get("space_id")
     if space_id is not None and space_id not in state.spaces.by_id:
         raise ApiError("unknown-space")
-    return [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
+    spaces = (space for space in state.spaces.by_id.values() if space_id in (None, space.id))
+    return [space_on(state, space, query["to"]) for space in spaces]
 
 
 def _names(state: State, spaces: list[Space], first: date, last: date, by: str) -> dict[str, str]:

@@ -1,26 +1,40 @@
-"""Finds the members who may owe a monthly fee without spending a pass: those with a flat rate, and those with a fixed desk."""
+"""Finds the members who may owe a monthly fee without spending a pass: those with a flat rate, and those with a fixed desk.
+
+A flat rate counts for the local dates at whose end it applied. So one that is taken back on the same day is not invoiced.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from datetime import date
+from operator import attrgetter
+
+from msgspec.structs import replace
 
 from deskraft.api.core.transport.pacing import paced
 from deskraft.node.booking_statistics import Span
 from deskraft.node.delivery.icalendar import label_of
-from deskraft.statemachine.accounts.users.model import User
-from deskraft.statemachine.accounts.users.rules import is_erased
+from deskraft.node.space_past import periods_within
+from deskraft.node.time_zones import offsets_in_use
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import day_at, weekdays_between
 from deskraft.statemachine.booking.assignments.model import Assignment
+from deskraft.statemachine.booking.past.model import NO_PRICING, GroupPricing, PastTerms, Pricing, Terms
+from deskraft.statemachine.booking.past.recording import terms_of
+from deskraft.statemachine.booking.past.store import pricing_of
+from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.people_report import FixedDeskPeriodView, FlatRateView
 
+_OWN_LIMITS = GroupPricing("", passes_required=False)
+
 
 class FeesTally:
-    """The flat rates and fixed desks of some spaces, by user id. Policies have no history, so the flat rates are today's."""
+    """The flat rates and fixed desks of some spaces, by user id."""
 
     def __init__(self, state: State, spans: Sequence[Span]) -> None:
         self._state = state
@@ -29,16 +43,15 @@ class FeesTally:
         self.fixed_desks: dict[str, list[FixedDeskPeriodView]] = defaultdict(list)
 
     async def count(self) -> None:
-        """Collect the fixed desks that overlap the spans, and the flat rates of the members who had joined by their end."""
-        state = self._state
+        """Collect the fixed desks and the flat rates that overlap the spans."""
+        all_terms = None
         for span in self._spans:
-            async for desk in paced(state.assignments.of_space(span.space.id)):
+            async for desk in paced(self._state.assignments.of_space(span.space.id)):
                 if view := self._fixed_desk(desk, span):
                     self.fixed_desks[desk.user_id].append(view)
-            async for user in paced(self._with_special_policy(span.space.id)):
-                has_joined = user.created_at_ms < span.end_cell * CELL_MS
-                if has_joined and (rate := self._flat_rate(user, span.space.id)):
-                    self.flat_rates[user.id].append(rate)
+            if pricings := self._pricings(span):
+                all_terms = all_terms or await self._all_terms()
+                await self._count_flat_rates(span, pricings, all_terms)
 
     def _fixed_desk(self, desk: Assignment, span: Span) -> FixedDeskPeriodView | None:
         """Return the desk's dates within the span, if it has any. Days that its holder has released count too."""
@@ -46,7 +59,7 @@ class FeesTally:
         end_cell = min(span.end_cell, desk.until_cell)
         if start_cell >= end_cell:
             return None
-        offsets = self._state.assignments.zones[desk.space_id].offsets
+        offsets = offsets_in_use(span.space.timezone)
         first = max(desk.first_day, day_at(offsets, start_cell))
         last = min(desk.last_day, day_at(offsets, end_cell - 1))
         if not desk.weekdays & weekdays_between(first, last):
@@ -55,39 +68,83 @@ class FeesTally:
             space_id=desk.space_id,
             seat_id=desk.seat_id,
             label=label_of(self._state, desk.space_id, desk.seat_id),
-            date=date.fromordinal(first).isoformat(),
-            until=date.fromordinal(last).isoformat(),
+            date=_iso(first),
+            until=_iso(last),
         )
 
-    def _with_special_policy(self, space_id: str) -> list[User]:
-        """Return the users whose own or group's policy may exempt them in a space that requires passes of anybody."""
-        accounts = self._state.accounts
-        rules = self._state.spaces.rules.get(space_id)
-        if rules is None or rules.retired:
-            return []
-        policies = [rules.policy, *(entry.policy for entry in rules.group_policies)]
-        if not any(policy.passes_required for policy in policies):
-            return []
-        user_ids = set(accounts.own_limits)
-        for entry in rules.group_policies:
-            if not entry.policy.passes_required:
-                user_ids.update(accounts.members.get(entry.group_id, ()))
-        return [accounts.users[user_id] for user_id in user_ids]
+    def _pricings(self, span: Span) -> list[tuple[int, int, Pricing]]:
+        """Return the periods of the span in which its space required passes of anybody."""
+        earlier = [(row.until_cell, row.pricing) for row in self._state.past.pricings.of(span.space.id)]
+        current = pricing_of(self._state.spaces.rules.get(span.space.id))
+        periods = periods_within(earlier, current, (span.start_cell, span.end_cell))
+        return [period for period in periods if period[2] != NO_PRICING]
 
-    def _flat_rate(self, user: User, space_id: str) -> FlatRateView | None:
-        """Return the flat rate if the user's policy needs no passes, and replaces a policy that needs them."""
-        accounts = self._state.accounts
+    async def _all_terms(self) -> list[PastTerms]:
+        """Return the earlier and current terms of all users who may have had a flat rate, earliest first."""
+        accounts, past = self._state.accounts, self._state.past
+        user_ids = set(accounts.own_limits)
+        async for group_id in paced(list(past.priced_in), 1):
+            user_ids.update(accounts.members.get(group_id, ()))
+        rows = list(past.terms.rows.values())
+        async for user_id in paced(user_ids):
+            since_cell = past.terms_since.get(user_id, accounts.users[user_id].created_at_ms // CELL_MS)
+            rows.append(PastTerms(0, user_id, since_cell, MAX_CELL, terms_of(self._state, user_id)))
+        return sorted(rows, key=attrgetter("since_cell"))
+
+    async def _count_flat_rates(
+        self, span: Span, pricings: list[tuple[int, int, Pricing]], all_terms: list[PastTerms]
+    ) -> None:
+        space_id, offsets = span.space.id, offsets_in_use(span.space.timezone)
         rules = self._state.spaces.rules.get(space_id)
-        if rules is None or is_erased(user) or user.role == "admin":
+        months = rules.keep_history_months if rules else 0
+        named_from = cutoff_cell(self._state.now_ms, months) if months else 0
+        async for row in paced(all_terms):
+            for start, end, group in _flat_periods(row, space_id, pricings):
+                first, last = day_at(offsets, start), day_at(offsets, end) - 1
+                if first <= last:
+                    rate = FlatRateView(space_id, self._group_view(group), _iso(first), _iso(last))
+                    _append(
+                        self.flat_rates[row.user_id if end > named_from else ERASED], rate, _iso(first - 1)
+                    )
+
+    def _group_view(self, group: GroupPricing) -> GroupNameView | None:
+        if group is _OWN_LIMITS:
             return None
-        limits = accounts.own_limits.get(user.id)
-        own = [entry.policy for entry in (limits.policies if limits else ()) if entry.space_id == space_id]
-        group_ids = accounts.groups_of(user.id)
-        of_groups = [entry for entry in rules.group_policies if entry.group_id in group_ids]
-        policy, *replaced = [*own, *(entry.policy for entry in of_groups), rules.policy]
-        if policy.passes_required or not any(other.passes_required for other in replaced):
-            return None
+        current = self._state.accounts.groups.get(group.group_id)
+        return GroupNameView(group.group_id, current.name if current else group.name or group.group_id)
+
+
+def _flat_periods(
+    row: PastTerms, space_id: str, pricings: list[tuple[int, int, Pricing]]
+) -> Iterator[tuple[int, int, GroupPricing]]:
+    """Yield the start, the end and the source of each flat rate that these terms gave in a space."""
+    for since_cell, until_cell, pricing in pricings:
+        start, end = max(since_cell, row.since_cell), min(until_cell, row.until_cell)
+        if start < end and (source := _flat_rate_source(row.terms, space_id, pricing)):
+            yield start, end, source
+
+
+def _flat_rate_source(terms: Terms, space_id: str, pricing: Pricing) -> GroupPricing | None:
+    """Return the limits that waive the passes which the user would otherwise need, or None."""
+    choices = [group for group in pricing.groups if group.group_id in terms.groups] if terms.groups else []
+    own = dict(terms.own).get(space_id)
+    if own is not None:
         if own:
-            return FlatRateView(space_id, group=None)
-        group = accounts.groups[of_groups[0].group_id]
-        return FlatRateView(space_id, GroupNameView(group.id, group.name))
+            return None
+        choices.insert(0, _OWN_LIMITS)
+    is_waived = bool(choices) and not choices[0].passes_required
+    is_charged = pricing.passes_required or any(group.passes_required for group in choices)
+    return choices[0] if is_waived and is_charged else None
+
+
+def _append(rates: list[FlatRateView], rate: FlatRateView, day_before: str) -> None:
+    """Add a flat rate to a row, or extend the same one that ends on the day before."""
+    for position, earlier in enumerate(rates):
+        if (earlier.space_id, earlier.group, earlier.until) == (rate.space_id, rate.group, day_before):
+            rates[position] = replace(earlier, until=rate.until)
+            return
+    rates.append(rate)
+
+
+def _iso(day: int) -> str:
+    return date.fromordinal(day).isoformat()

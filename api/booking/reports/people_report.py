@@ -25,7 +25,6 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import person_view, search_key
 from deskraft.node.archive.columns import person_key
-from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.accounts.users.model import ERASED, User
 from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.booking.passes.model import AccountKey
@@ -64,7 +63,7 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
     """Hours and charges count on the local date that was booked, whenever the booking was made. A no-show has no hours, but
     keeps its charge. Fixed desks have no hours.
 
-    A member with a fixed desk on these dates has a row, and so has a member who has a flat rate today and is not blocked.
+    A member with a fixed desk or a flat rate on these dates has a row. A flat rate pauses while its member is blocked.
 
     Sales count for their holder, on the `local_date` of the ledger's file. A group's row has only sales. A report on one of
     several spaces has none.
@@ -117,8 +116,7 @@ async def _total_and_rows(
         for sale in account_sales:
             merged[holder].sold[sale.kind, sale.unit] += sale.amount
     async for user_id in paced([*fees.flat_rates, *fees.fixed_desks]):
-        if user_id in fees.fixed_desks or not has_left(state, user_id):
-            merged.setdefault(_user(state, user_id), Usage())
+        merged.setdefault(_user(state, user_id), Usage())
     rows = []
     async for person, usage in paced(merged.items()):
         total.add(usage)

@@ -44,7 +44,7 @@ _HEADINGS = {
         name: (f"admin.month.sale.{kind}", f"passes.unit.{unit}")
         for name, (kind, unit) in SOLD_FIELDS.items()
     },
-    "flat_rates": ("admin.month.flatRateToday",),
+    "flat_rates": ("admin.month.flatRate",),
     "fixed_desks": ("admin.month.fixedDesk",),
     "employee_id": ("admin.column.employee_id",),
     "email": ("admin.column.email",),
@@ -89,7 +89,8 @@ def _cells(
         "group": row.group and row.group.id,
         "sales": _cell(_sale_text(sale, texts) for sale in row.sales),
         "flat_rates": _cell(
-            f"{rate.space_id} ({rate.group.name})" if rate.group else rate.space_id for rate in row.flat_rates
+            f"{rate.date} – {rate.until} {rate.space_id}" + (f" ({rate.group.name})" if rate.group else "")
+            for rate in row.flat_rates
         ),
         "fixed_desks": _cell(
             f"{desk.date} – {desk.until} {desk.space_id}, {desk.label}" for desk in row.fixed_desks

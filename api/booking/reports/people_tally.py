@@ -11,7 +11,8 @@ from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.transport.pacing import paced
 from deskraft.node.archive.columns import CONTINUES, HOUR_MS, NO_PERSON, Batch, person_key
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_statistics import Span, all_batches, confirmed_time
+from deskraft.node.booking_statistics import Span, all_batches, confirmed_time, pasts_of
+from deskraft.node.space_past import SpacePast
 from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import MAX_LEDGER_LINES
@@ -61,11 +62,12 @@ class PeopleTally:
 
     async def _count_bookings(self, archive: ArchiveReader) -> None:
         """Add the booked time within the spans, and the no-shows that start within them."""
+        pasts = await pasts_of(self._state, self._spans.values())
         async for batch in all_batches(self._state, archive, list(self._spans.values())):
             span = self._spans[batch.space_id]
             self.charges_incomplete = self.charges_incomplete or self._may_lack_charge(batch, span)
             if batch.status == "confirmed":
-                self._count_time(batch, span)
+                self._count_time(batch, pasts[batch.space_id])
             elif batch.status == "released":
                 for person in batch.beginning_in(span.start_cell, span.end_cell).people:
                     self.by_person[person].no_shows += 1
@@ -89,8 +91,8 @@ class PeopleTally:
                 return True
         return False
 
-    def _count_time(self, batch: Batch, span: Span) -> None:
-        for person, is_room, minutes in confirmed_time(self._state, batch, span):
+    def _count_time(self, batch: Batch, past: SpacePast) -> None:
+        for person, is_room, minutes in confirmed_time(past, batch):
             if is_room:
                 self.by_person[person].room_minutes += minutes
             else:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from datetime import date
+from operator import attrgetter
 from typing import NamedTuple
 
 from deskraft.api.booking.passes.ledger_dates import LedgerDates
@@ -50,6 +51,7 @@ class SalesTally:
         lines: list[LedgerLine] = list(dict.values(passes.ledger))
         accounts = passes.accounts.copy()
         advanced: dict[Buyer, Counter[int]] = defaultdict(Counter)
+        notes = await _notes_of_later_plans(lines)
         async for line in paced(lines):
             if line.kind not in ("granted", "corrected", "advanced"):
                 continue
@@ -61,17 +63,49 @@ class SalesTally:
             if line.kind == "advanced":
                 advanced[line.key, line.group_name][day] += line.amount
             else:
-                self.by_buyer[line.key, line.group_name].append(_sale_of(line, day))
+                self.by_buyer[line.key, line.group_name].append(
+                    _sale_of(line, day, line.reason or notes.get(line.number, ""))
+                )
         async for (key, group_name), amounts in paced(advanced.items()):
             covered = promised(self._state, accounts[key]) if key in accounts else {}
             for day, amount in (amounts - Counter(covered)).items():
                 self.by_buyer[key, group_name].append(Sale(day, "not_covered", key.unit, amount))
 
 
-def _sale_of(line: LedgerLine, day: int) -> Sale:
+async def _notes_of_later_plans(lines: list[LedgerLine]) -> dict[int, str]:
+    """Return the notes of the plans that started after they were sold, by the number of their first month's line."""
+    of_plans = [line async for line in paced(lines) if line.monthly_amount or line.kind == "plan-stopped"]
+    waiting: dict[AccountKey, str] = {}
+    notes = {}
+    previous = None
+    async for line in paced(sorted(of_plans, key=attrgetter("number"))):
+        if line.kind == "plan-changed":
+            if line.valid_from or (line.reason and line.key in waiting):
+                waiting[line.key] = line.reason
+        elif (note := waiting.pop(line.key, None)) is not None:
+            if line.kind == "granted":
+                notes[line.number] = note
+            elif previous is not None and _is_hand_over(previous, line):
+                waiting[previous.key] = note
+        previous = line
+    return notes
+
+
+def _is_hand_over(started: LedgerLine, stopped: LedgerLine) -> bool:
+    """Return whether these lines are the pair that the hand-over of a plan writes."""
+    is_adjacent = (started.number + 1, started.at_ms) == (stopped.number, stopped.at_ms)
+    return (
+        is_adjacent
+        and started.kind == "plan-changed"
+        and started.key != stopped.key
+        and not started.valid_from
+    )
+
+
+def _sale_of(line: LedgerLine, day: int, reason: str) -> Sale:
     if line.monthly_amount:
-        return Sale(day, "plan", line.key.unit, line.amount, line.valid_until or line.expires_on, line.reason)
+        return Sale(day, "plan", line.key.unit, line.amount, line.valid_until or line.expires_on, reason)
     if line.cause == "import":
         return Sale(day, "imported", line.key.unit, line.amount)
     kind = "pack" if line.kind == "granted" else "correction"
-    return Sale(day, kind, line.key.unit, line.amount, reason=line.reason)
+    return Sale(day, kind, line.key.unit, line.amount, reason=reason)

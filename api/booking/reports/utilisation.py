@@ -22,6 +22,8 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_statistics import Span, minutes_by_group
+from deskraft.node.delivery.icalendar import label_of
+from deskraft.node.space_past import space_on
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -65,8 +67,9 @@ def _parse_space(text: str) -> str:
     other_media_types=TABLE_TYPES,
 )
 async def occupancy(context: RequestContext, _: None) -> web.Response:
-    """`share` is booked time divided by open time. Open time is based on the current opening hours and seats, and always
-    includes booked time. Hours are local wall-clock hours.
+    """`share` is booked time divided by open time. Each moment counts with the opening hours and seats that applied
+    then. A booking that was kept in closed time, or on a seat that was retired or out of service, does not count for that time.
+    Hours are local wall-clock hours.
 
     With `by=group`, a user in two groups counts in both, and the empty key stands for users without a group. Seats are read one
     after another, so the report is not a point-in-time snapshot.
@@ -82,7 +85,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     await require_admin(context)
     state, archive = context.services.replica.state, context.services.replica.archive
     context.index = context.services.replica.applied_index
-    spaces = _chosen(state, query.get("space_id"), by)
+    spaces = [space_on(state, space, last) for space in _chosen(state, query.get("space_id"), by)]
     seat_days = days * sum(len(list(state.occupancy.seat_ids(space.id))) for space in spaces)
     if seat_days > MAX_REPORT_SEAT_DAYS:
         detail = f"The report covers {seat_days} seat-days; the limit is {MAX_REPORT_SEAT_DAYS}. Request fewer days or one space."
@@ -159,21 +162,11 @@ def _rows(state: State, tallies: list[tuple[Space, Tally]], first: date, by: str
             names = [(first + timedelta(days=number)).isoformat() for number in range(len(tally.days))]
             return [_row(name, name, count) for name, count in zip(names, tally.days, strict=True)]
         case "seat":
-            labels = {seat.id: seat.label for seat in space.seats}
-            unlisted_details = (
-                state.spaces.details_of(space.id, seat_id) for seat_id in tally.seats if seat_id not in labels
-            )
-            # Add the labels of retired seats.
-            labels |= {details.seat_id: details.label for details in unlisted_details if details is not None}
             return [
-                _row(seat_id, labels.get(seat_id, seat_id), count) for seat_id, count in tally.seats.items()
+                _row(seat_id, _label(state, space, seat_id), count) for seat_id, count in tally.seats.items()
             ]
         case "zone":
-            zones: dict[str, list[Count]] = {}
-            for seat_id, count in tally.seats.items():
-                details = state.spaces.details_of(space.id, seat_id)
-                zones.setdefault("" if details is None else details.zone, []).append(count)
-            return [_row(zone, zone, _sum(counts)) for zone, counts in sorted(zones.items())]
+            return [_row(zone, zone, tally.zones[zone]) for zone in sorted(tally.zones)]
         case "hour":
             hours = [_sum([weekday[hour] for weekday in tally.cells]) for hour in range(HOURS)]
             return [_row(f"{hour:02}", f"{hour:02}:00", hours[hour], hour=hour) for hour in range(HOURS)]
@@ -182,6 +175,12 @@ def _rows(state: State, tallies: list[tuple[Space, Tally]], first: date, by: str
         for day, weekday in enumerate(tally.cells, 1)
         for hour, count in enumerate(weekday)
     ]
+
+
+def _label(state: State, space: Space, seat_id: str) -> str:
+    if state.occupancy.seat(space.id, seat_id) is None and (rows := state.past.seats.of((space.id, seat_id))):
+        return rows[-1].label
+    return label_of(state, space.id, seat_id)
 
 
 def _row(

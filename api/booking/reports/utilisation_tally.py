@@ -4,8 +4,8 @@ The counts come from the occupancy bitmaps in the state and the archive. Taken t
 cancelled or released (including completed ones), the time that cancelled bookings ran, and the open time of fixed desks.
 
 A local day is split into wall-clock hours. An hour skipped by a clock change is empty, and a repeated hour has double length.
-*Open* cells are those within the current opening hours, for each currently listed seat that is in service. Taken time always
-counts as open, so utilisation never exceeds 100 %.
+*Open* cells are those within the opening hours of their time, for each seat that was then listed and in service. Lost time
+(`node.space_past`) is neither taken nor open. Other taken time counts as open, so utilisation never exceeds 100 %.
 
 The count periodically yields to other requests. Each seat is read atomically, but seats read later may include newer bookings.
 Past days do not change.
@@ -18,9 +18,10 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import NamedTuple
 
-from deskraft.api.core.local_time import first_instant, window_of, zone_of
+from deskraft.api.core.local_time import first_instant, zone_of
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.seat_usage import read_usage, sliced
+from deskraft.node.seat_usage import range_bits, read_usage, sliced
+from deskraft.node.space_past import SpacePast
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -53,12 +54,13 @@ class Count:
 
 
 class Tally:
-    """The utilisation counts of one space: in total, per day, per seat, and per weekday and hour."""
+    """The utilisation counts of one space: in total, per day, per seat, per zone, and per weekday and hour."""
 
     def __init__(self, days: int) -> None:
         self.all = Count()
         self.days = [Count() for _ in range(days)]
         self.seats: dict[str, Count] = {}
+        self.zones: dict[str, Count] = {}
         # Indexed by weekday (Monday is 0), then by hour.
         self.cells = [[Count() for _ in range(HOURS)] for _ in range(7)]
 
@@ -106,34 +108,30 @@ async def tally_of(
     """
     tally = Tally(days)
     dates = [first + timedelta(days=number) for number in range(days)]
-    rules = state.spaces.rules.get(space.id)
     shapes = [_day(zone_of(space.timezone), day) async for day in sliced(dates)]
     start, end = shapes[0].start_cell, shapes[-1].end_cell
-    opened = 0
-    async for local_day, shape in sliced(zip(dates, shapes, strict=True)):
-        window = window_of(space, local_day, rules)
-        opened |= ((1 << window.slot_count * space.slot_cells) - 1) << (
-            max(window.start_cell, shape.start_cell) - start
-        )
-    seat_ids = [
-        seat_id
-        for seat_id in state.occupancy.seat_ids(space.id)
-        if state.spaces.is_room(space.id, seat_id) == rooms
-    ]
+    past = await SpacePast.read(state, space, (start, end))
+    seat_ids = past.seat_ids(rooms=rooms)
     booked, used = await read_usage(
         state, archive, space.id, (start, end), booked_seats=seat_ids, used_seats=seat_ids
     )
-    listed = {seat.id for seat in space.seats}
     taken, free_to_take = _Sums([]), _Sums([])
     async for seat_id in sliced(seat_ids):
-        in_service = opened & ~state.occupancy.out_cells(space.id, seat_id, start, end)
-        fixed = state.assignments.held_cells(space.id, seat_id, start, end) & in_service
+        usable = ~past.lost(seat_id)
+        fixed = state.assignments.held_cells(space.id, seat_id, start, end) & past.opened
         # The bitmaps total megabytes, so pop them to free the memory incrementally.
-        bits = booked.pop(seat_id) | used.pop(seat_id) | fixed
-        open_bits = in_service | bits if seat_id in listed else bits
-        tally.seats.setdefault(seat_id, Count()).add(bits.bit_count(), open_bits.bit_count())
-        taken.add(bits)
-        free_to_take.add(open_bits)
+        occupied = booked.pop(seat_id) | used.pop(seat_id) | fixed
+        for period in past.seats[seat_id]:
+            within = range_bits(period.start_cell, period.end_cell, past.cells) & usable
+            bits = occupied & within
+            if period.state.is_room != rooms or not (period.exists or bits):
+                continue
+            open_bits = past.opened & within | bits if period.exists and not period.state.retired else bits
+            counts = bits.bit_count(), open_bits.bit_count()
+            tally.seats.setdefault(seat_id, Count()).add(*counts)
+            tally.zones.setdefault(period.state.zone, Count()).add(*counts)
+            taken.add(bits)
+            free_to_take.add(open_bits)
     tally.all.add(taken.total(), free_to_take.total())
     async for day, shape, count in sliced(zip(dates, shapes, tally.days, strict=True)):
         sums = [

@@ -8,7 +8,8 @@ from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy
 from deskraft.statemachine.booking.passes.model import AccountKey
 from deskraft.statemachine.booking.passes.units import UNITS, Unit, desk_unit
-from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
+from deskraft.statemachine.spaces.spaces.model import SpaceRules
+from deskraft.statemachine.spaces.spaces.overrides import merged, overrides_for
 from deskraft.statemachine.state import State
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.spaces import PolicyWarningView
@@ -78,15 +79,14 @@ class Spending:
     def _units(self, group_ids: tuple[str, ...], own_policies: tuple[OwnPolicy, ...]) -> set[Unit]:
         groups = frozenset(self._ruled_groups.intersection(group_ids))
         if (groups, own_policies) not in self._cache:
-            own = {entry.space_id: entry.policy for entry in own_policies}
+            own = {entry.space_id: entry for entry in own_policies}
             self._cache[groups, own_policies] = set(self._charged_units(groups, own))
         return self._cache[groups, own_policies]
 
-    def _charged_units(self, groups: frozenset[str], own: dict[str, Policy]) -> Iterator[Unit]:
+    def _charged_units(self, groups: frozenset[str], own: dict[str, OwnPolicy]) -> Iterator[Unit]:
         for space_id in self._rules.keys() | own.keys():
             rules = self._rules.get(space_id) or SpaceRules(space_id)
-            of_groups = (entry.policy for entry in rules.group_policies if entry.group_id in groups)
-            policy = own.get(space_id) or next(of_groups, rules.policy)
+            policy = merged(rules.policy, overrides_for(rules, groups, own.get(space_id)))
             is_charged = policy.passes_required or any(zone.passes_required for zone in rules.zones)
             if rules.retired or not is_charged:
                 continue

@@ -5,7 +5,7 @@ from __future__ import annotations
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.unusable_passes import Spending
 from deskraft.statemachine.booking.passes.model import AccountKey
-from deskraft.statemachine.spaces.spaces.model import SpaceRules
+from deskraft.statemachine.spaces.spaces.model import GroupPolicy, SpaceRules
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import PolicyWarningView
 
@@ -32,6 +32,8 @@ async def after_switch(
 
 
 def _pricing(rules: SpaceRules) -> object:
-    policies = [("", rules.policy), *((entry.group_id, entry.policy) for entry in rules.group_policies)]
-    switches = [(group_id, policy.passes_required, policy.desks_by_hour) for group_id, policy in policies]
+    switches = [
+        (entry.group_id, entry.inherited, entry.policy.passes_required, entry.policy.desks_by_hour)
+        for entry in (GroupPolicy("", rules.policy), *rules.group_policies)
+    ]
     return switches, any(zone.passes_required for zone in rules.zones)

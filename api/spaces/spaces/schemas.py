@@ -210,6 +210,32 @@ class PolicyBody(Body, frozen=True, omit_defaults=True):
     desks_by_hour: bool | UnsetType = UNSET
 
 
+class OverrideBody(Body, frozen=True, omit_defaults=True):
+    """The limits of a group or user. 0 or false turns a limit off, and null makes it inherit. An omitted limit keeps its
+    stored value, and inherits in a new entry. `passes_required: false` is a flat rate.
+    """
+
+    horizon_days: PolicyNumber | UnsetType | None = UNSET
+    longest_minutes: PolicyNumber | UnsetType | None = UNSET
+    live_bookings: PolicyNumber | UnsetType | None = UNSET
+    daily_bookings: PolicyNumber | UnsetType | None = UNSET
+    one_seat_at_a_time: bool | UnsetType | None = UNSET
+    cancel_cutoff_minutes: PolicyNumber | UnsetType | None = UNSET
+    gap_minutes: PolicyNumber | UnsetType | None = UNSET
+    notice_minutes: PolicyNumber | UnsetType | None = UNSET
+    daily_minutes: PolicyNumber | UnsetType | None = UNSET
+    weekly_minutes: PolicyNumber | UnsetType | None = UNSET
+    monthly_minutes: PolicyNumber | UnsetType | None = UNSET
+    one_seat_everywhere: bool | UnsetType | None = UNSET
+    approval_minutes: PolicyNumber | UnsetType | None = UNSET
+    passes_required: bool | UnsetType | None = UNSET
+    desks_by_hour: bool | UnsetType | None = UNSET
+    inherited: Annotated[
+        dict[str, bool | int | None],
+        Meta(description="As a read returned it. A limit that still has the value listed here inherits."),
+    ] = field(default_factory=dict)
+
+
 class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
     """The rules of a zone: which groups may book there, and whether bookings need staff approval or passes."""
 
@@ -231,10 +257,10 @@ class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
 
 
 class GroupPolicyBody(Body, frozen=True):
-    """The limits of a group's members in this space. Omitted limits do not apply."""
+    """The limits of a group's members in this space. Among a user's groups, the first listed that sets a limit decides it."""
 
     group: GroupId
-    policy: PolicyBody
+    policy: OverrideBody
 
 
 class DayPartBody(Body, frozen=True):
@@ -265,6 +291,8 @@ class ConsentBody(Body, frozen=True, omit_defaults=True):
 
 class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     """Changes to a space. `zone_rules`, `group_policies`, `day_parts` and `seat_fields` are each replaced as a whole.
+
+    A change that makes desks cost desk days also turns `one_seat_at_a_time` on, unless the request sets it.
 
     Seat values that are not valid under the new `seat_fields` are removed.
     """

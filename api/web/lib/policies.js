@@ -2,14 +2,27 @@
 
 import { spaceOf } from "./spaces.js";
 
-/** Return the policy that a user has in a space without personal limits: the first matching group policy, or else the space's. */
-export const inheritedPolicy = (space, who) =>
-  space.group_policies.find(({ group }) => who?.groups.some(({ id }) => id === group.id))?.policy ??
-  space.policy;
+/** Return the fields that a group's or user's limits set, as the API shows them. The other fields are inherited. */
+export function ownFields(limits) {
+  const { inherited = {}, one_seat_everywhere: _, ...fields } = limits ?? {};
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !(name in inherited)));
+}
 
-/** Return a user's policy for a space's desks: the personal limits, or else the inherited ones. */
-export const deskPolicy = (space, who) =>
-  who?.own_policies?.find((own) => own.space_id === space.id)?.policy ?? inheritedPolicy(space, who);
+/** Return the entries of a space's `group_policies` for a user's groups. An earlier entry goes over a later one. */
+export const groupPoliciesOf = (space, who) =>
+  space.group_policies.filter(({ group }) => who?.groups.some(({ id }) => id === group.id));
+
+/** Return the policy that a user has in a space without personal limits: the groups' limits over the space's. */
+export function inheritedPolicy(space, who) {
+  const ofGroups = groupPoliciesOf(space, who).map(({ policy }) => ownFields(policy));
+  return Object.assign({}, space.policy, ...ofGroups.reverse());
+}
+
+/** Return a user's policy for a space's desks: the personal limits over the inherited ones. */
+export const deskPolicy = (space, who) => ({
+  ...inheritedPolicy(space, who),
+  ...ownFields(who?.own_policies?.find((own) => own.space_id === space.id)?.policy),
+});
 
 /**
  * Return the policy that applies to a user and seat: the room policy for a room, else the user's desk policy.

@@ -14,7 +14,7 @@ from babel.dates import format_date
 from babel.units import format_unit
 
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_statistics import Figures, Span, all_batches, confirmed_time, figures_of
+from deskraft.node.booking_statistics import Figures, Span, all_batches, confirmed_time, figures_of, pasts_of
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail.content import Fact, MailContent
 from deskraft.node.delivery.mail.wording import WORDS
@@ -81,9 +81,9 @@ async def _booked_minutes(
 ) -> Counter[tuple[str, bool]]:
     """Return the minutes that month's end shows, by space id and by whether they are of rooms. Fixed desks have none."""
     minutes: Counter[tuple[str, bool]] = Counter()
-    span_of = {span.space.id: span for span in spans}
+    pasts = await pasts_of(state, spans)
     async for batch in all_batches(state, archive, spans):
-        for _, is_room, booked in confirmed_time(state, batch, span_of[batch.space_id]):
+        for _, is_room, booked in confirmed_time(pasts[batch.space_id], batch):
             minutes[batch.space_id, is_room] += booked
     return minutes
 

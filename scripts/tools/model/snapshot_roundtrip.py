@@ -22,6 +22,7 @@ LEFT_OUT = {
     "discarded": "memory that waits to be freed",
     "meter": "the entry that is being applied",
     "steps": "how far `apply` has come within an entry",
+    "past.replaced": "the entry that is being applied",
     "bookings.edits": "rules only compare it within one entry",
     "assignments.changes": "for caches",
     "assignments.changed": "the same",
@@ -120,6 +121,11 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "accounts.session_ends": _session_ends,
     "accounts.token_ends": _token_ends,
     "waitlist.queues": _queues,
+    **{
+        f"past.{name}": attrgetter(f"past.{name}.rows", f"past.{name}._by_subject")
+        for name in ("terms", "pricings", "openings", "seats")
+    },
+    "past.priced_in": attrgetter("past.priced_in"),  # Order is ignored, because rules only take a minimum.
     "assignments.by_space": lambda state: {key: list(ids) for key, ids in state.assignments.by_space.items()},
     # Order is ignored, because rules only count or search the desks, or take them from `ending.desks_in_order`.
     "assignments.by_user": lambda state: state.assignments.by_user,

@@ -6,6 +6,7 @@ from collections import OrderedDict
 
 from deskraft.statemachine.accounts.sso.model import Applicant, LinkedIdentity, ProviderSession, UsedFlow
 from deskraft.statemachine.accounts.sso_settings.model import Provider, SsoSettings
+from deskraft.statemachine.booking.past.store import Replaced
 from deskraft.statemachine.limits import APPLICANT_MS, MAX_APPLICANTS, MAX_USED_FLOWS, USED_FLOW_MS
 from deskraft.statemachine.store.expiry_queue import expired_keys
 
@@ -13,7 +14,8 @@ from deskraft.statemachine.store.expiry_queue import expired_keys
 class SsoStore:
     """The tables of single sign-on."""
 
-    def __init__(self) -> None:
+    def __init__(self, replaced: Replaced) -> None:
+        self._replaced = replaced
         self.settings: list[SsoSettings] = []  # At most one item; empty until the first provider is added.
         self.providers: dict[str, Provider] = {}
         self.identities: dict[tuple[str, str], LinkedIdentity] = {}  # Keyed by (provider id, subject).
@@ -56,8 +58,17 @@ class SsoStore:
             if identity.provider_id in self.providers
         ]
 
+    def is_deactivated(self, user_id: str) -> bool:
+        """Return whether an identity provider has deactivated the user."""
+        return any(identity.deactivated for identity in self.by_user.get(user_id, {}).values())
+
+    def _note_activity(self, user_id: str) -> None:
+        if self._replaced.is_open:
+            self._replaced.deactivated.setdefault(user_id, self.is_deactivated(user_id))
+
     def put_identity(self, identity: LinkedIdentity) -> None:
         """Add or replace a linked identity, and remove its subject from the applicants."""
+        self._note_activity(identity.user_id)
         key = identity.provider_id, identity.subject
         self.applicants.pop(key, None)
         self.identities[key] = identity
@@ -66,6 +77,7 @@ class SsoStore:
 
     def drop_identity(self, identity: LinkedIdentity) -> None:
         """Delete a linked identity."""
+        self._note_activity(identity.user_id)
         del self.identities[identity.provider_id, identity.subject]
         del self.by_user[identity.user_id][identity.provider_id]
         if not self.by_user[identity.user_id]:

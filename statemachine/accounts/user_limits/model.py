@@ -7,10 +7,11 @@ from deskraft.statemachine.spaces.spaces.model import Policy
 
 
 class OwnPolicy(Record, frozen=True):
-    """One user's booking policy in a space; it overrides all other policies."""
+    """A user's limits in a space. They go over all others, except for the `inherited` fields (`overrides.py`)."""
 
     space_id: str
     policy: Policy
+    inherited: int = 0
 
 
 class OwnLimits(Record, frozen=True, tag="own-limits"):
@@ -22,11 +23,15 @@ class OwnLimits(Record, frozen=True, tag="own-limits"):
 
 
 class SetLimits(Record, frozen=True, tag=47):
-    """Replace all of a user's personal booking limits; see `OwnLimits`."""
+    """Replace all of a user's personal booking limits; see `OwnLimits`.
+
+    The command is refused if the stored limits are no longer those that it is `based_on`.
+    """
 
     user_id: str
     policies: tuple[OwnPolicy, ...]
     barred: tuple[int, int]
+    based_on: OwnLimits | None = None
 
 
 class LimitsChanged(Record, frozen=True, tag="limits-changed"):

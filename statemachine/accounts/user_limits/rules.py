@@ -8,7 +8,7 @@ from __future__ import annotations
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnLimits, SetLimits
 from deskraft.statemachine.accounts.users import rules as users
-from deskraft.statemachine.booking.policies import is_policy_valid
+from deskraft.statemachine.booking.policies import is_override_valid
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import MAX_CELL, MAX_OWN_POLICIES
 from deskraft.statemachine.outcomes import Outcome
@@ -31,17 +31,16 @@ def set_limits(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     if (
         len(space_ids) > MAX_OWN_POLICIES
         or len(set(space_ids)) < len(space_ids)
-        or not all(
-            is_policy_valid(own_policy.policy) and not own_policy.policy.one_seat_everywhere
-            for own_policy in command.policies
-        )
+        or not all(map(is_override_valid, command.policies))
         or not 0 <= first <= last <= MAX_CELL
     ):
         return context.refuse("malformed")
     position = len(context.events)
-    before = tables.accounts.own_limits.get(user.id)
+    before = tables.accounts.own_limits.get(user.id) or OwnLimits(user.id)
+    if command.based_on not in (None, before):
+        return context.refuse("rules-changed")
     limits = OwnLimits(user.id, command.policies, command.barred)
-    if limits == (before or OwnLimits(user.id)):
+    if limits == before:
         return Outcome("ok", context.index, position)
     tables.accounts.put_own_limits(limits)
     context.record(LimitsChanged(user.id, actor_id, context.now_ms))

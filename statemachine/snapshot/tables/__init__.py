@@ -14,6 +14,7 @@ from deskraft.statemachine.snapshot.tables import (  # noqa: F401  # Importing a
     delivery,
     logs,
     passes,
+    past,
     spaces,
     waitlist,
 )
@@ -35,6 +36,7 @@ _SNAPSHOT_ORDER = """
     undo_records undo_placements continuations
     held_rows departures
     address_review
+    past_terms terms_since past_terms_swept past_pricings past_openings past_seats
 """
 
 # A declared table that the order omits fails here, so that no snapshot can lack it.

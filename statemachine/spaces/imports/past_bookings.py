@@ -99,6 +99,7 @@ def enter(
             past.booking_id, past.space_id, past.seat_id, owner_of(tables, past, tables.now_ms), past.start_cell, past.end_cell,
             "confirmed", past.created_at_ms, 0, context.revision,
         )  # fmt: skip
+        tables.past.backdate_seat(past.space_id, past.seat_id, past.start_cell)
         details = None
         if booking.user_id != ERASED and (past.guest or past.note):
             details = BookingDetails(booking.id, past.note, past.guest, is_history=bool(past.guest))

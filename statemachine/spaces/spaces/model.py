@@ -108,10 +108,11 @@ class ZoneRenaming(Record, frozen=True):
 
 
 class GroupPolicy(Record, frozen=True):
-    """A group's policy in a space; it overrides the space's."""
+    """A group's limits in a space. They go over the space's, except for the `inherited` fields (`overrides.py`)."""
 
     group_id: str
     policy: Policy
+    inherited: int = 0
 
 
 class DayPart(Record, frozen=True):
@@ -129,8 +130,8 @@ class SpaceRules(Record, frozen=True, tag="space-rules"):
     """The optional rules of a space, in addition to the settings in `Space`.
 
     `week` begins with Monday; if it is empty, the hours of `Space` apply on every day. `special_days` are sorted and do not
-    overlap. `zones` are sorted by name; an unlisted zone is open to all users. The first of `group_policies` that matches a
-    user's groups applies. `day_parts` are in display order, and may overlap. If `anonymous` is set, occupants are hidden,
+    overlap. `zones` are sorted by name; an unlisted zone is open to all users. Among a user's `group_policies`, the first
+    that sets a field decides it. `day_parts` are in display order, and may overlap. If `anonymous` is set, occupants are hidden,
     regardless of their own settings.
     """
 

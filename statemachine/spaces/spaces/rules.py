@@ -41,7 +41,7 @@ from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.lost_time import record_losses
 from deskraft.statemachine.booking.passes.charging import note_affected
-from deskraft.statemachine.booking.policies import is_policy_valid
+from deskraft.statemachine.booking.policies import is_override_valid, is_policy_valid
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.booking.rooms.alerts import record_affected
 from deskraft.statemachine.booking.waitlist.refit import (
@@ -585,10 +585,7 @@ def _is_revision_valid(command: ReviseSpace) -> bool:
         and 0 <= rules.room_gap_minutes <= MINUTES_PER_DAY
         and 0 <= rules.keep_history_months <= MAX_HISTORY_MONTHS
         and len({group_policy.group_id for group_policy in rules.group_policies}) == len(rules.group_policies)
-        and all(
-            is_policy_valid(group_policy.policy) and not group_policy.policy.one_seat_everywhere
-            for group_policy in rules.group_policies
-        )
+        and all(map(is_override_valid, rules.group_policies))
         and are_zones_valid(rules.zones)
         and len(rules.day_parts) <= MAX_DAY_PARTS
         and len({part.name for part in rules.day_parts}) == len(rules.day_parts)

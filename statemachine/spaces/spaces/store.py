@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from deskraft.statemachine.booking.past.store import PastStore
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
 from deskraft.statemachine.spaces.pictures.model import FloorPicture, PicturePart
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, seat_name
@@ -17,7 +18,8 @@ class SpaceStore:
     Spaces and seat details are written through `Tables`, which also updates `Occupancy`.
     """
 
-    def __init__(self, changes: LastChanges) -> None:
+    def __init__(self, changes: LastChanges, past: PastStore) -> None:
+        self._past = past
         self._changes = changes
         self.by_id: dict[str, Space] = {}
         # The rules of each space that an administrator has changed, by space id.
@@ -41,12 +43,16 @@ class SpaceStore:
     def put(self, space: Space) -> None:
         """Add a space, or replace the space with the same id."""
         self._changes.note(SPACES)
+        if self._past.replaced.is_open and space.id in self.by_id:
+            self._past.replaced.spaces.setdefault(space.id, self.by_id[space.id])
         self.by_id[space.id] = space
         self._seat_indexes.pop(space.id, None)
 
     def drop(self, space_id: str, seat_ids: Iterable[str]) -> None:
         """Remove a space with its rules, seats, kiosks and pictures."""
         self._changes.note(SPACES)
+        self._past.note_rules(space_id, self.rules.get(space_id), None)
+        self._past.drop_space(space_id)
         for seat_id in seat_ids:
             self.seat_details.pop(seat_name(space_id, seat_id), None)
         for kiosk_id in list(self.kiosks.get(space_id, ())):
@@ -60,6 +66,7 @@ class SpaceStore:
 
     def drop_seat(self, space_id: str, seat_id: str) -> None:
         """Remove the details and the kiosks of a seat that its space no longer lists."""
+        self._note_seat(space_id, seat_id)
         self.seat_details.pop(seat_name(space_id, seat_id), None)
         self._note_kind(space_id, seat_id, room=False)
         for kiosk in [
@@ -85,9 +92,14 @@ class SpaceStore:
     def put_details(self, details: SeatDetails) -> None:
         """Add or replace the details of a seat."""
         self._changes.note(SPACES)
+        self._note_seat(details.space_id, details.seat_id)
         self.seat_details[seat_name(details.space_id, details.seat_id)] = details
         self._seat_indexes.pop(details.space_id, None)
         self._note_kind(details.space_id, details.seat_id, room=details.kind == "room")
+
+    def _note_seat(self, space_id: str, seat_id: str) -> None:
+        if self._past.replaced.is_open:
+            self._past.replaced.seats.setdefault((space_id, seat_id), self.details_of(space_id, seat_id))
 
     def _note_kind(self, space_id: str, seat_id: str, *, room: bool) -> None:
         if room:
@@ -109,6 +121,7 @@ class SpaceStore:
     def put_rules(self, rules: SpaceRules) -> None:
         """Set the rules of a space."""
         self._changes.note(SPACES)
+        self._past.note_rules(rules.space_id, self.rules.get(rules.space_id), rules)
         self.rules[rules.space_id] = rules
         change = self.exclusive.add if rules.policy.one_seat_everywhere else self.exclusive.discard
         change(rules.space_id)

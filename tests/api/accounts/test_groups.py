@@ -189,7 +189,7 @@ async def test_per_user_booking_limits_and_temporary_booking_ban_are_enforced(no
         ({"barred": {**barred, "ends_at": barred["starts_at"]}}, "invalid-body"),
     ):
         await expect_problem(await node.post(path + "/limits", wrong, admin), 422, code)
-    assert (await node.post(path + "/limits", {}, admin)).status == 204
+    assert (await node.post(path + "/limits", {"policies": [], "barred": None}, admin)).status == 204
     assert (await expect_ok(await node.get(path, admin)))["limits"] == {"policies": [], "barred": None}
     await expect_ok(await post_booking(node, alice, starts_at=f"{TOMORROW}T13:00:00+03:00", slots=2), 201)
 

@@ -50,7 +50,9 @@ async def test_staff_a_broken_desk_and_a_request_have_no_deadline(office: PassOf
 
 
 async def test_cached_list_follows_the_policy_of_the_members_group(office: PassOffice) -> None:
-    await office.set(policy=CUTOFF, group_policies=[{"group": "team", "policy": {"horizon_days": 9}}])
+    await office.set(
+        policy=CUTOFF, group_policies=[{"group": "team", "policy": {"cancel_cutoff_minutes": 0}}]
+    )
     await office.book(2)
     assert (await listed(office))["cancel_by"] is None
     await office.node.post(f"{GROUPS}/team/members", {"remove": [office.alice_id]}, office.admin)

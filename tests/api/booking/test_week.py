@@ -177,7 +177,8 @@ async def test_substitute_for_a_free_desk_costs_a_pass_only_as_the_last_choice(
     week_office: PassOffice,
 ) -> None:
     await change_seats(week_office, change=[{"id": key, "zone": "Paid"} for key in ("A1", "A3")])
-    await week_office.set(zone_rules=[{"zone": "Paid", "groups": [], "passes_required": True}])
+    paid_zone = {"zone": "Paid", "groups": [], "passes_required": True}
+    await week_office.set(zone_rules=[paid_zone], policy={"one_seat_at_a_time": False})
     await week_office.grant(2)
     for taken, seat, is_paid in (("A2", "B1", False), ("B1", "A1", True)):
         await week_office.book(2, 9, taken, token=week_office.bob)

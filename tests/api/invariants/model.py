@@ -160,9 +160,8 @@ class Model:
         space = self.spaces[space_id]
         if seat in space.rooms:
             return space.room_policy
-        if (owner, space_id) in self.own_policies:
-            return self.own_policies[owner, space_id]
-        return space.group_policy if owner in self.group and space.group_policy is not None else space.policy
+        of_group = space.group_policy if owner in self.group else None
+        return space.policy | (of_group or {}) | self.own_policies.get((owner, space_id), {})
 
     def held(self, booking):
         """Return the seats and times that the booking blocks for other users: two while a change awaits approval."""

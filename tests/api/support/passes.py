@@ -31,7 +31,7 @@ class PassOffice:
         self.alice_id, self.bob_id = await id_of(self.node, self.alice), await id_of(self.node, self.bob)
         await self.post(GROUPS, {"id": "team", "name": "Team"}, status=201)
         await self.node.post(f"{GROUPS}/team/members", {"add": [self.alice_id, self.bob_id]}, self.admin)
-        await self.set(policy={"passes_required": True})
+        await self.set(policy={"passes_required": True, "one_seat_at_a_time": False})
 
     def day(self, days: int) -> str:
         return str(self.today + timedelta(days))

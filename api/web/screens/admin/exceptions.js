@@ -4,6 +4,7 @@ import { rowButton } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
 import { merged } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
+import { ownFields } from "../../lib/policies.js";
 import { filled } from "../../lib/requests.js";
 import {
   adminList,
@@ -17,7 +18,8 @@ import {
   whenChanged,
   whoseText,
 } from "./common.js";
-import { limitsText, promptForPolicy } from "./limits.js";
+import { limitsText } from "./limits.js";
+import { limitEdits, promptForLimits, setsAnything } from "./own_limits.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
 
 /**
@@ -132,37 +134,32 @@ export function zoneRules(held, groups, onPasses) {
   };
 }
 
-/**
- * Build the section for per-group limits, which start as a copy of `general()`. `read()` returns `group_policies`. If
- * the form turns on passes for the space, these groups require passes too, unless they are explicitly exempted.
- */
+/** Build the section for per-group limits, which go over `general()`. `read()` returns `group_policies` with only the edits. */
 export function groupLimits(held, groups, general) {
-  const paying = { passes_required: true, one_seat_at_a_time: true };
-  const waived = new Set(); // IDs of the groups for which "Books without passes" was turned on in this form
-  const follow = (id, policy) =>
-    policy &&
-    general().passes_required &&
-    !held.space.policy.passes_required &&
-    !waived.has(id) &&
-    !policy.passes_required
-      ? { ...policy, ...paying, desks_by_hour: general().desks_by_hour }
-      : policy;
-  const stored = () => new Map(held.space.group_policies.map((each) => [each.group.id, each.policy]));
+  const stored = () =>
+    new Map(held.space.group_policies.map(({ group, policy }) => [group.id, ownFields(policy)]));
+  const loaded = stored();
+  const edits = new Map();
   const { nodes, read, refresh } = draftList({
     kind: "group",
     rows: groups.map(({ id, name }) => ({ key: id, name })),
     stored,
-    describe: (policy, id) => limitsText(follow(id, policy), general()),
+    describe: (own) => limitsText(own, general()),
     async edit({ key, name }, before) {
-      const policy = await promptForPolicy(name, follow(key, before), general(), translate("book.finish"));
-      if (policy && general().passes_required && !policy.passes_required) waived.add(key);
-      return policy;
+      const hasPaidZone = held.space.zone_rules.some((rule) => rule.passes_required);
+      const own = await promptForLimits(name, before ?? {}, general(), {
+        hasPaidZone,
+        send: translate("book.finish"),
+      });
+      if (own) edits.set(key, limitEdits(loaded.get(key) ?? {}, own));
+      return own;
     },
   });
+  const isKept = (group) => !edits.has(group) || setsAnything(stored().get(group), edits.get(group));
   const hint = el("p", { class: "note", text: t(groups.length ? "groupLimitsHint" : "noGroups") });
   return {
     node: folded(t("groupLimits"), [hint, nodes], stored().size > 0),
-    read: () => [...read()].map(([group, policy]) => ({ group, policy: filled(follow(group, policy)) })),
+    read: () => [...read().keys()].filter(isKept).map((group) => ({ group, policy: edits.get(group) ?? {} })),
     refresh,
   };
 }

@@ -2,7 +2,7 @@
 // accepted bookings.
 
 import { el } from "../../lib/dom.js";
-import { check, folded, form, t } from "./forms.js";
+import { folded, t } from "./forms.js";
 import { numberSetting, sentenceText, switchSetting, UNITS } from "./sentences.js";
 
 const HOUR = 60;
@@ -32,100 +32,95 @@ export function limitText(name, value) {
   return value === true ? t(`rule.${name}`) : sentenceText(name, value, LIMITS[name].units);
 }
 
-/**
- * Summarize a group's or person's policy, which overrides `general`. Without a policy, the text says that the general
- * limits apply.
- */
-export function limitsText(policy, general) {
-  if (!policy) return t("asOthers");
-  const texts = Object.keys(LIMITS)
-    .filter((name) => policy[name])
-    .map((name) => limitText(name, policy[name]));
-  if (general?.passes_required && !policy.passes_required) texts.unshift(t("rule.without_passes"));
+/** Summarize the fields that a group's or person's limits set over `general`. A limit that is off in both is left out. */
+export function limitsText(own, general) {
+  const names = Object.keys(LIMITS).filter((name) => name in (own ?? {}));
+  if (!names.length) return t("asOthers");
+  const offText = (name) =>
+    name === "passes_required" ? t("rule.without_passes") : `${t(`rule.${name}`)}: ${t("off")}`;
+  const texts = names
+    .filter((name) => own[name] || general[name])
+    .map((name) => (own[name] ? limitText(name, own[name]) : offText(name)));
   return texts.join(" · ") || t("noLimits");
 }
 
 /**
- * Turn on "one seat at a time" when passes are turned on, and warn if it is turned off again: one day pass would then
- * cover any number of desks.
+ * Turn on "one seat at a time" when a desk begins to cost a pass, as the cluster would, and warn if it is turned off
+ * again: one day pass would then cover any number of desks. `named` returns a field's current control.
  */
-function linkOneSeat(oneSeat, passes, byHour) {
+export function linkOneSeat(nodes, named, hasPaidZone) {
   const warning = el("p", { class: "note warn", role: "status" });
+  const isOn = (name) => named(name).read();
   const update = () => {
-    warning.textContent = passes.read() && !byHour.read() && !oneSeat.read() ? t("severalSeats") : "";
-    warning.hidden = !warning.textContent;
+    const isShared = isOn("passes_required") && !isOn("desks_by_hour") && !isOn("one_seat_at_a_time");
+    warning.textContent = isShared ? t("severalSeats") : "";
+    warning.hidden = !isShared;
+    named("one_seat_at_a_time").node.append(warning);
   };
-  const follow = () => {
-    if (passes.read()) oneSeat.input.checked = true;
+  const follow = ({ target }) => {
+    const beginsPasses = target === named("passes_required").input && isOn("passes_required");
+    const beginsDays = target === named("desks_by_hour").input && !isOn("desks_by_hour");
+    if (beginsPasses || (beginsDays && (isOn("passes_required") || hasPaidZone)))
+      named("one_seat_at_a_time").input.checked = true;
     update();
   };
-  oneSeat.node.append(warning);
-  oneSeat.input.addEventListener("change", update);
-  byHour.input.addEventListener("change", update);
-  passes.input.addEventListener("input", follow);
+  for (const node of nodes) node.addEventListener("input", follow);
   update();
 }
 
-/** Build the "Books without passes" switch, the inverse of `passes_required`, for overriding a policy that requires passes. */
-function waiverSetting(policy) {
-  const waiver = switchSetting("without_passes", !policy?.passes_required, t("withoutPassesHint"));
-  return { ...waiver, name: "passes_required", read: () => !waiver.read() };
+/** Build the control for one field of a policy. */
+export function limitSetting(name, value) {
+  const limit = LIMITS[name];
+  if ("units" in limit) return numberSetting(name, value, limit);
+  return switchSetting(name, value, name === "desks_by_hour" ? t("desksByHourHint") : "");
 }
 
-/**
- * Build the form fields of a policy. Returns the `common` fields, the `rare` fields (collapsed unless any is set),
- * `read()` and `requireOneSeat()`. Set `waivable` if the policy overrides another that requires passes.
- */
-export function limitFields(
-  policy,
-  { ofSpace = false, waivable = false, without = /** @type {string[]} */ ([]) } = {},
-) {
-  /** @type {any[]} */
-  const all = Object.entries(LIMITS)
-    .filter(([name, limit]) => (ofSpace || !("spaceOnly" in limit)) && !without.includes(name))
-    .map(([name, limit]) => {
-      if ("units" in limit) return numberSetting(name, policy?.[name], limit);
-      if (name === "desks_by_hour") return switchSetting(name, policy?.[name], t("desksByHourHint"));
-      return waivable && name === "passes_required"
-        ? waiverSetting(policy)
-        : switchSetting(name, policy?.[name]);
-    });
-  const named = (wanted) => all.find(({ name }) => name === wanted);
-  const [oneSeat, passes] = [named("one_seat_at_a_time"), named("passes_required")];
-  if (oneSeat && passes) linkOneSeat(oneSeat, passes, named("desks_by_hour"));
-  const rare = all.filter(({ name }) => LIMITS[name].rare);
+/** Split the rows of a policy's form into the `common` ones and the `rare` ones, which are folded unless one `isShown`. */
+export function arranged(rows, isShown) {
+  const rare = rows.filter(({ name }) => LIMITS[name].rare);
   return {
-    common: all.filter((each) => !rare.includes(each)).map((each) => each.node),
+    common: rows.filter((row) => !rare.includes(row)).map((row) => row.node),
     rare: folded(
       t("moreLimits"),
       el(
         "div",
         {},
-        rare.map((each) => each.node),
+        rare.map((row) => row.node),
       ),
-      rare.some((each) => each.read()),
+      rare.some(isShown),
     ),
-    read: () => Object.fromEntries(all.map((each) => [each.name, each.read()])),
-    requireOneSeat: () => oneSeat.read() || oneSeat.input.click(),
   };
 }
 
 /**
- * Prompt for a policy that overrides `general`, prefilled from `policy` or else from `general`. Resolves with the new
- * policy, null to remove the override, or undefined if the dialog is dismissed.
+ * Build the form fields of a space's policy for desks or rooms. Returns the `common` fields, the `rare` fields, `read()`,
+ * `requireOneSeat()` and `refusesOneSeat()`, which says whether the user has turned "one seat at a time" off.
  */
-export async function promptForPolicy(title, policy, general, send = t("save")) {
-  const own = el("input", { type: "checkbox", checked: true });
-  const { common, rare, read } = limitFields(policy ?? general, { waivable: general?.passes_required });
-  const limits = el("fieldset", { "aria-label": t("ownLimits") }, common, rare);
-  own.addEventListener("change", () => {
-    limits.hidden = limits.disabled = !own.checked;
-  });
-  const answer = await form({
-    title,
-    send,
-    content: [check(t("ownLimits"), own), el("p", { class: "note", text: t("ownLimitsHint") }), limits],
-    work: async () => ({ policy: own.checked ? read() : null }),
-  });
-  return answer?.policy;
+export function limitFields(
+  policy,
+  { ofSpace = false, hasPaidZone = false, without = /** @type {string[]} */ ([]) } = {},
+) {
+  /** @type {any[]} */
+  const all = Object.keys(LIMITS)
+    .filter((name) => (ofSpace || !LIMITS[name].spaceOnly) && !without.includes(name))
+    .map((name) => limitSetting(name, policy?.[name]));
+  const named = (wanted) => all.find(({ name }) => name === wanted);
+  const oneSeat = named("one_seat_at_a_time");
+  let isPressed = false;
+  if (oneSeat) {
+    linkOneSeat(
+      all.map((setting) => setting.node),
+      named,
+      hasPaidZone,
+    );
+    oneSeat.input.addEventListener("input", () => {
+      isPressed = true;
+    });
+  }
+  return {
+    ...arranged(all, (setting) => setting.read()),
+    read: () => Object.fromEntries(all.map((setting) => [setting.name, setting.read()])),
+    requireOneSeat: () => oneSeat.read() || oneSeat.input.click(),
+    refusesOneSeat: () => isPressed && !oneSeat.read(),
+  };
 }

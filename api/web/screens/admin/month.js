@@ -70,8 +70,9 @@ const itemsOf = ({ sales = [], flat_rates: rates = [], fixed_desks: desks = [] }
   ...rates.map((rate) =>
     item(
       "flat_rate",
-      t("month.flatRateToday"),
+      t("month.flatRate"),
       spaceName(rate.space_id),
+      datesText(rate.date, rate.until),
       rate.group && translate("passes.ofGroup", rate.group),
     ),
   ),
@@ -164,6 +165,10 @@ function show(container, parameters) {
       spaces.length > 1 && field(translate("book.space"), space),
     ];
     fill(body, el("div", { class: "row filters", on: { change } }, filters), shown);
+    // A new coworking has nothing to invoice for the month before.
+    const current = monthOf(todayAt(spaces, space.value));
+    const isPrevious = month.value !== current && month.value !== parameters.month;
+    if (isPrevious && !(await api.get(PATH, query())).rows.length) month.value = current;
     await live.load();
   });
   return live.stop;

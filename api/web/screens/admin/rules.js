@@ -6,7 +6,6 @@ import { mergedBy } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { button, toast } from "../../lib/ui.js";
-import { byDayNote, exemptNote } from "../passes/parts.js";
 import { change, changedOf, clockInput, clockOf, endClockOf, field, folded, settings, t } from "./common.js";
 import { groupLimits, zoneRules } from "./exceptions.js";
 import { MAX_DAY_PARTS, MAX_GRACE_MINUTES } from "./facts.js";
@@ -63,7 +62,8 @@ export default async function rules(body, held, redraw) {
     api.get(`/api/v1${checkInPath}`),
     api.get("/api/v1/admin/groups"),
   ]);
-  const limits = limitFields(held.space.policy, { ofSpace: true });
+  const hasPaidZone = held.space.zone_rules.some((rule) => rule.passes_required);
+  const limits = limitFields(held.space.policy, { ofSpace: true, hasPaidZone });
   const checkIn = numberSetting("grace", checkInRule.grace_minutes, CHECK_IN);
   const zones = zoneRules(held, groups.items, limits.requireOneSeat);
   const ofGroups = groupLimits(held, groups.items, limits.read);
@@ -82,7 +82,10 @@ export default async function rules(body, held, redraw) {
     const now = read();
     now.policy = changedOf(saved.policy, now.policy);
     now.day_parts = mergedBy("name", saved.day_parts, now.day_parts, held.space.day_parts);
-    return Object.fromEntries(names.map((name) => [name, now[name]]));
+    const edits = Object.fromEntries(names.map((name) => [name, now[name]]));
+    // Without this, the cluster would turn the limit on together with passes.
+    if (limits.refusesOneSeat()) edits.policy = { ...now.policy, one_seat_at_a_time: false };
+    return edits;
   };
 
   // The check-in rule is saved by a second request, which can fail after the first request has succeeded.
@@ -111,8 +114,6 @@ export default async function rules(body, held, redraw) {
   };
   const content = [
     el("p", { class: "note", text: t("rulesHint") }),
-    exemptNote(held.warnings),
-    byDayNote(held.warnings),
     el(
       "div",
       { on: { change: ofGroups.refresh } },

@@ -156,40 +156,10 @@ function exemptNames(warnings) {
   ].join(", ");
 }
 
-/**
- * Build a note that lists who can book without passes, according to a space's `warnings`. Return null if there are no
- * exemptions.
- */
-export function exemptNote(warnings = [], spaceName = "") {
-  const names = exemptNames(warnings);
-  const text = [spaceName, translate("passes.exempt", { names })].filter(Boolean).join(" · ");
-  return names ? el("p", { class: "warn", data: { exempt: "" }, text }) : null;
-}
-
-/** Say whose limits charge desk days in a space that sells hours, or return "". People without passes pay neither. */
-function byDayText(warnings) {
-  const holders = (code) =>
-    warnings.filter((warning) => warning.code === code && (warning.user || warning.group)).map(holderText);
-  const exempt = holders("books-without-passes");
-  const names = [...new Set(holders("desks-by-day"))].filter((name) => !exempt.includes(name));
-  const more = names.length > MAX_NAMED ? "…" : "";
-  return names.length
-    ? translate("passes.byDay", { names: names.slice(0, MAX_NAMED).join(", ") + more })
-    : "";
-}
-
-/** Build a note about the limits that charge desk days, according to a space's `warnings`. Return null if there are none. */
-export function byDayNote(warnings = []) {
-  const text = byDayText(warnings);
-  return text ? el("p", { class: "warn", text }) : null;
-}
-
-/** Show a toast if the response to a change warns that some users book without passes, pay by the day, or cannot spend theirs. */
+/** Show a toast if the response to a change warns that some users book without passes, or cannot spend theirs. */
 export function showWarnings(response) {
   const names = exemptNames(response.warnings ?? []);
   if (names) toast(translate("passes.exempt", { names }), { kind: "warn" });
-  const byDay = byDayText(response.warnings ?? []);
-  if (byDay) toast(byDay, { kind: "warn" });
   if (response.warnings?.some((warning) => warning.code === "not-covered") && response.kind === "granted")
     toast(translate("passes.stillNotCovered"), { kind: "warn" });
   const unusable = (response.warnings ?? []).filter((warning) => warning.code === "unusable-passes");

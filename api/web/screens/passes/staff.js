@@ -7,7 +7,7 @@ import { saveExport } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { amountText, dayText, deskUnit, renewalDay } from "../../lib/pass_amounts.js";
-import { adminPath, api } from "../../lib/requests.js";
+import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { keepingFocus, rowActions } from "../../lib/row_actions.js";
 import { isAdmin } from "../../lib/session.js";
@@ -21,7 +21,6 @@ import { grantFields } from "./grant_fields.js";
 import {
   balanceRow,
   balanceTable,
-  exemptNote,
   holderOf,
   holderText,
   ledgerSection,
@@ -109,13 +108,6 @@ export function balanceActions(balance, redraw) {
   return balance.plan ? [correction, stop] : [correction];
 }
 
-/** Build a note for each space that requires passes, listing who is exempt. Only administrators get these notes. */
-async function exemptNotes(all) {
-  const paying = isAdmin() ? all.filter(requiresPasses) : [];
-  const note = async ({ id, name }) => exemptNote((await api.get(adminPath("spaces", id))).warnings, name);
-  return Promise.all(paying.map(note));
-}
-
 /** Read pages of balances until there are `count` of them, so that a refresh keeps the rows on the screen. */
 async function readBalances(path, count) {
   let { items, next } = await api.get(path);
@@ -159,10 +151,8 @@ function show(container, { user_id: userId }) {
     balances.push(...items);
     return items.map(row);
   };
-  let exempt;
   const read = async () => {
     const all = await spaces();
-    exempt ??= await exemptNotes(all);
     const paths = [ALL, `${ALL}/ledger`].map((path) => `${path}?${new URLSearchParams(filter)}`);
     const [held, ledger] = await Promise.all([readBalances(paths[0], balances.length), api.get(paths[1])]);
     return { paths, held, ledger, isSelling: all.some(requiresPasses) };
@@ -182,7 +172,6 @@ function show(container, { user_id: userId }) {
           { class: "row" },
           button(translate("passes.everybody"), () => only({})),
         ),
-      !filter.user_id && exempt,
       held.items.length
         ? pagedSection(
             translate("passes.balances"),

@@ -13,8 +13,13 @@ from msgspec.structs import asdict
 
 from deskraft.client.accounts import Barred, OwnLimits
 from deskraft.client.cli import completion, context, hints
-from deskraft.client.cli.commands.spaces.policy_options import format_warnings, limit_options
-from deskraft.client.cli.commands.spaces.write_back import Json, policy_entry_body, with_limits, without_unset
+from deskraft.client.cli.commands.spaces.policy_options import (
+    format_warnings,
+    inherit_option,
+    limit_changes,
+    limit_options,
+)
+from deskraft.client.cli.commands.spaces.write_back import Json, with_limits
 from deskraft.client.cli.people import find_user_id
 from deskraft.client.models import PolicyWarning
 
@@ -27,24 +32,27 @@ if TYPE_CHECKING:
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.option("--as-others", is_flag=True, help="Remove WHO's own limits in this space.")
 @limit_options
+@inherit_option
 @context.writing
-def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None) -> None:
+def limit(
+    who: str, space_id: str, as_others: bool, inherit: tuple[str, ...], **limits: int | bool | None
+) -> None:
     """Set individual booking limits for WHO in SPACE.
 
-    These limits replace the group's and the space's limits, so WHO books desks and rooms without passes unless you give
-    --passes-required.
+    The other limits still come from WHO's groups and from the space. 0 turns a limit off.
 
     \b
     Examples:
       deskraft user limit annie hq --weekly-minutes 2400
+      deskraft user limit annie hq --inherit weekly-minutes
       deskraft user limit annie hq --as-others
     """
-    changes = {name: value for name, value in limits.items() if value is not None}
+    changes = limit_changes(limits, inherit)
     if bool(changes) == as_others:
         raise click.UsageError("name a limit, such as --weekly-minutes 2400, or --as-others")
 
     def change(before: Json) -> Json:
-        return before | {"policies": with_limits(before["policies"], "space_id", space_id, changes)}
+        return {"policies": with_limits(before["policies"], "space_id", space_id, changes)}
 
     message = "the default limits" if as_others else "individual limits"
     _limit(who, change, f"{who} has {message} in {space_id}.")
@@ -72,21 +80,17 @@ def bar(who: str, begins: str | None, ends: str | None, lift: bool) -> None:
         raise click.UsageError("give --from and --until, or --lift")
     barred = None if lift else Barred(_instant(begins), _instant(ends))
     message = "can have a seat at any time" if lift else f"has no seat from {begins} until {ends}"
-    _limit(who, lambda before: before | {"barred": msgspec.to_builtins(barred)}, f"{who} {message}.")
+    _limit(who, lambda _: {"barred": msgspec.to_builtins(barred)}, f"{who} {message}.")
 
 
 def _limit(who: str, change: Callable[[Json], Json], message: str) -> None:
     async def work(client: Client) -> tuple[OwnLimits, list[PolicyWarning]]:
         user_id = await find_user_id(client, who)
         path = f"/api/v1/admin/users/{quote(user_id, safe='')}"
-        stored = (await client.send("GET", path, None, Json)).get("limits", {})
-        limits = change({"policies": [], "barred": None} | stored)
-        policies = [policy_entry_body(entry) for entry in limits["policies"]]
-        body = without_unset(limits) | {"policies": policies, "barred": limits["barred"]}
+        stored = (await client.send("GET", path, None, Json)).get("limits", {"policies": []})
         warnings: list[PolicyWarning] = []
-        await client.send_for_warnings("POST", f"{path}/limits", body, warnings.append)
-        # The response leaves out `desks-by-day` if that is the only warning.
-        return msgspec.convert(limits, OwnLimits), warnings or (await client.people.user(user_id)).warnings
+        await client.send_for_warnings("POST", f"{path}/limits", change(stored), warnings.append)
+        return (await client.people.user(user_id)).limits, warnings
 
     limits, warnings = context.run(work, explain=hints.advise)
     result = asdict(limits) | {"warnings": warnings} if warnings else limits

@@ -13,7 +13,7 @@ from deskraft.client.accounts import Profile
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.accounts import deletion, transfers, user_limits
 from deskraft.client.cli.commands.accounts.made_secrets import secret_lines
-from deskraft.client.cli.commands.spaces.policy_options import format_policy
+from deskraft.client.cli.commands.spaces.policy_options import format_override
 from deskraft.client.cli.people import find_user_id
 
 if TYPE_CHECKING:
@@ -128,7 +128,7 @@ def _state(profile: Profile) -> str:
     states += [f"staff of {', '.join(profile.staff_of)}"] if profile.staff_of else []
     states += [f"in {', '.join(group.name for group in profile.groups)}"] if profile.groups else []
     states += [
-        f"{format_policy(own_policy.policy)} in {own_policy.space_id}"
+        f"{format_override(own_policy.policy)} in {own_policy.space_id}"
         for own_policy in profile.limits.policies
     ]
     if profile.limits.barred:

@@ -97,7 +97,8 @@ def _sale_text(sale: SaleView) -> str:
 
 def _fee_texts(row: PersonUsage) -> Iterator[str]:
     for rate in row.flat_rates:
-        yield f"flat rate, as of today: {rate.space_id}" + (f" ({rate.group.name})" if rate.group else "")
+        group = f" ({rate.group.name})" if rate.group else ""
+        yield f"{rate.date} flat rate: {rate.space_id}{group}\n  until {rate.until}"
     for desk in row.fixed_desks:
         yield f"{desk.date} fixed desk: {desk.space_id}, {desk.label}\n  until {desk.until}"
 

@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
 DEFAULT_DAYS = 30
 INCOMPLETE = "+: incomplete. Anonymised bookings count as bookings and time, but not as people."
-BASIS = "Every day of the range is counted with today's seats and opening hours."
 WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 SHADES = " ░▒▓█"
 BY = ("day", "hour", "seat", "zone", "group", "space", "weekday-hour")
@@ -96,12 +95,10 @@ def report(
         with context.saving(path):
             path.write_bytes(result)
         terminal.echo(f"Wrote {path}.")
-        if not bookings:
-            terminal.echo(BASIS, err=True)
     elif isinstance(result, BookingReport):
         context.show(result, *_bookings(result))
     else:
-        context.show(result, *(_heat(result) if kind == "weekday-hour" else _rows(result)), BASIS)
+        context.show(result, *(_heat(result) if kind == "weekday-hour" else _rows(result)))
 
 
 def _rows(answer: Occupancy) -> list[RenderableType]:

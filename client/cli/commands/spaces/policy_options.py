@@ -2,24 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
 import click
 
-from deskraft.client.models import Policy, PolicyWarning
+from deskraft.client.models import Override, Policy, PolicyWarning
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-
-# An empty policy: the starting point for a user or group that has no limits of its own yet.
-NO_LIMITS = Policy(
-    horizon_days=None,
-    longest_minutes=None,
-    live_bookings=None,
-    daily_bookings=None,
-    one_seat_at_a_time=False,
-    cancel_cutoff_minutes=None,
-)
 
 _NUMBERS = {
     "horizon-days": "How far ahead people can book.",
@@ -45,14 +35,48 @@ def limit_options(command: Command) -> Command:
         default=None,
         help="Where passes are required, a desk costs desk hours, or a desk day.",
     )(command)
-    command = click.option("--passes-required/--no-passes", default=None, help="Bookings spend passes.")(
-        command
-    )
+    command = click.option(
+        "--passes-required/--no-passes",
+        default=None,
+        help="Bookings spend passes. For a group or person, --no-passes is a flat rate.",
+    )(command)
     return click.option(
         "--one-seat-at-a-time/--many-seats-at-a-time",
         default=None,
         help="Forbid or allow overlapping bookings by one person.",
     )(command)
+
+
+inherit_option = click.option(
+    "--inherit",
+    multiple=True,
+    type=click.Choice([*_NUMBERS, "one-seat-at-a-time", "passes-required", "desks-by-hour"]),
+    metavar="LIMIT",
+    help="Inherit this limit again, such as weekly-minutes; can be repeated.",
+)
+
+
+def limit_changes(limits: Mapping[str, int | None], inherit: Iterable[str]) -> dict[str, int | None]:
+    """Return the limits that the options name, with None for those to inherit."""
+    changes = {name: value for name, value in limits.items() if value is not None}
+    inherited = dict.fromkeys(name.replace("-", "_") for name in inherit)
+    if both := sorted(changes.keys() & inherited.keys()):
+        raise click.UsageError(f"either set or inherit {both[0].replace('_', '-')}")
+    return {**changes, **inherited}
+
+
+def format_override(limits: Override) -> str:
+    """Format the limits that a group or user sets, also those that are turned off."""
+    names = [name for name in Policy.__struct_fields__ if name != "one_seat_everywhere"]
+    own = {name: getattr(limits, name) for name in names if name not in limits.inherited}
+    texts = [_limit_text(name, value) for name, value in own.items() if value]
+    if turned_off := [name.replace("_", " ") for name, value in own.items() if not value]:
+        texts.append(f"off: {' / '.join(turned_off)}" if limits.inherited else "all other limits off")
+    return ", ".join(texts) or "all limits inherited"
+
+
+def _limit_text(name: str, value: int) -> str:
+    return name.replace("_", " ") + ("" if value is True else f" {value}")
 
 
 def format_warnings(warnings: Iterable[PolicyWarning]) -> str:
@@ -63,9 +87,5 @@ def format_warnings(warnings: Iterable[PolicyWarning]) -> str:
 def format_policy(policy: Policy) -> str:
     """Format the limits that a policy sets as a comma-separated list, or return "no limits"."""
     limits = {name: getattr(policy, name) for name in policy.__struct_fields__}
-    message = ", ".join(
-        name.replace("_", " ") + ("" if value is True else f" {value}")
-        for name, value in limits.items()
-        if value
-    )
+    message = ", ".join(_limit_text(name, value) for name, value in limits.items() if value)
     return message or "no limits"

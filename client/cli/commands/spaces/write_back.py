@@ -9,10 +9,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-import msgspec
-
 from deskraft.client.admin.admin_spaces import SpaceChange
-from deskraft.client.cli.commands.spaces.policy_options import NO_LIMITS
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -26,18 +23,16 @@ def entry_named(entries: list[Json], key: str, name: str) -> Json:
 
 
 def with_limits(entries: list[Json], key: str, name: str, changes: Mapping[str, object]) -> list[Json]:
-    """Return the policies with that of `name` changed, or removed if there are no changes.
+    """Return the request's list that changes the limits of `name`, or removes them if there are no changes.
 
-    A policy keeps its position and a new one comes last, because the first group that matches a user applies.
+    An entry keeps its position and a new one comes last, because an earlier group goes over a later one.
     """
-    by_name = {entry[key]: entry for entry in entries}
+    by_name = {entry[key]: entry | {"policy": {}} for entry in entries}
     if changes:
-        entry = entry_named(entries, key, name)
-        policy = entry.get("policy") or msgspec.to_builtins(NO_LIMITS)
-        by_name[name] = entry | {"policy": policy | dict(changes)}
+        by_name[name] = entry_named(entries, key, name) | {"policy": dict(changes)}
     else:
         by_name.pop(name, None)
-    return list(by_name.values())
+    return [without_unset(entry) for entry in by_name.values()]
 
 
 def without_unset(fields: Json, *off_if_empty: str) -> Json:
@@ -47,11 +42,6 @@ def without_unset(fields: Json, *off_if_empty: str) -> Json:
         for name, value in fields.items()
         if value is not None and (value or name not in off_if_empty)
     }
-
-
-def policy_entry_body(entry: Json) -> Json:
-    """Convert a user's or group's entry with a `policy` to its form in a request."""
-    return without_unset(entry) | {"policy": without_unset(entry["policy"], *NO_LIMITS.__struct_fields__)}
 
 
 async def revise_list(

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.booking.assignments.admission import add, bookings_in_the_way
 from deskraft.statemachine.booking.assignments.model import (
@@ -150,6 +151,16 @@ def _erase(office: Office) -> Command:
     for seat in range(min(office.size.seats, limits.MAX_ASSIGNMENTS_PER_USER)):
         _store(office, _new(seat, office.people[-1]))
     return DeleteAccount(office.people[-1])
+
+
+@command(TransferHoldings, "of many fixed desks that have begun")
+def _hand_over(office: Office) -> Command:
+    holder_id, store = office.people[-1], office.state.assignments
+    for seat in range(min(office.size.seats, limits.MAX_ASSIGNMENTS_PER_USER)):
+        _store(office, _new(seat, holder_id))
+    for desk in store.of_user(holder_id):
+        store.put(replace(desk, first_day=FIRST - 30, since_cell=0))
+    return TransferHoldings(holder_id, office.people[-2], meetings_only=False, new_ids=())
 
 
 read("/api/v1/assignments", by=MEMBER)

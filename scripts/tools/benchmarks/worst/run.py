@@ -20,6 +20,7 @@ from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
     booking_commands,
     entries,
     operation_commands,
+    past,
     requests,
     rooms,
     service_secrets,

@@ -10,7 +10,7 @@ import random
 from typing import TypeVar, cast
 
 from msgspec import Struct
-from msgspec.structs import astuple, replace
+from msgspec.structs import asdict, astuple, replace
 
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
@@ -37,8 +37,10 @@ from deskraft.statemachine.spaces.spaces.model import (
     SeatDetails,
     SpaceRules,
 )
+from deskraft.statemachine.spaces.spaces.overrides import BITS, stored_form
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.user_actions import (
     ANNEX,
     DAYS,
@@ -96,10 +98,10 @@ def quota_keeper(
     # Only HEAD sets limits, one request at a time, because the event does not identify its command.
     if roll < 0.7 and actor_id == HEAD:
         start = opening_of(rng.randrange(DAYS))
-        own = (OwnPolicy(ANNEX, _policy(rng)),) if rng.random() < 0.5 else ()
+        own = (OwnPolicy(ANNEX, *_override(state, rng)),) if rng.random() < 0.5 else ()
         return "own-limits", SetLimits(user_id, own, (start, start + 24) if rng.random() < 0.3 else (0, 0))
     space = state.spaces.by_id[ANNEX]
-    of_group = (GroupPolicy(PART_TIME, _policy(rng)),)
+    of_group = (GroupPolicy(PART_TIME, *_override(state, rng)),)
     rules = replace(rules_of(state, ANNEX), policy=_policy(rng), group_policies=of_group)
     terms = space.revision, space.name, space.timezone, space.slot_minutes
     consent = ChangeConsent("", "keep", name)
@@ -120,6 +122,14 @@ def _picture(name: str, state: State, rng: random.Random) -> Chosen:
 
 def _policy(rng: random.Random) -> Policy:
     return Policy(weekly_minutes=rng.choice((0, 120, 180)), monthly_minutes=rng.choice((0, 120, 240)))
+
+
+def _override(state: State, rng: random.Random) -> tuple[Policy, int]:
+    """Return limits for a group or user. Where the rules allow it, they inherit a quota that they do not limit."""
+    policy = _policy(rng)
+    if state.version < SINCE["OwnPolicy.inherited"]:
+        return policy, 0
+    return stored_form({name: minutes for name, minutes in asdict(policy).items() if minutes})
 
 
 def _import(name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
@@ -159,11 +169,16 @@ class Quotas:
         self.groups: dict[str, tuple[str, ...]] = {}  # Each user's groups, by user id.
 
     def policy_of(self, user_id: str) -> Policy:
-        """Return the user's personal policy if there is one, else their group's policy, else the space's default."""
-        own = [each.policy for each in self.own[user_id].policies] if user_id in self.own else []
+        """Return the user's quotas, each from the personal limits, else from the group's, else from the space's."""
+        own = list(self.own[user_id].policies) if user_id in self.own else []
         groups = self.groups.get(user_id, ())
-        shared = [each.policy for each in self.rules.group_policies if each.group_id in groups]
-        return (*own, *shared, self.rules.policy)[0]
+        shared = [entry for entry in self.rules.group_policies if entry.group_id in groups]
+        layers: list[OwnPolicy | GroupPolicy] = [*own, *shared, GroupPolicy("", self.rules.policy)]
+        weekly, monthly = (
+            next(getattr(layer.policy, name) for layer in layers if not layer.inherited & BITS[name])
+            for name in ("weekly_minutes", "monthly_minutes")
+        )
+        return Policy(weekly_minutes=weekly, monthly_minutes=monthly)
 
     def allow(self, user_id: str, others: list[Held], new: Range, old: Held = ((0, 0),)) -> bool:
         """Return whether a user with bookings `others` may replace `old` with `new`. Usage over a quota may stay level but not grow."""

@@ -142,7 +142,8 @@ async def test_invalid_plans_are_refused(office):
 
 async def test_member_with_a_monthly_limit_reads_what_is_left(office):
     await go_to(office, "2051-01-30", 1)
-    await office.set(group_policies=[{"group": "team", "policy": {"monthly_minutes": 2400}}])
+    policy = {"monthly_minutes": 2400, "passes_required": False}
+    await office.set(group_policies=[{"group": "team", "policy": policy}])
     await office.book(1, slots=3)
     await office.book(2, slots=5)
     limit = {"space_id": "hq", "seat_kind": "desk", "limit_minutes": 2400}

@@ -3,8 +3,7 @@
 import pytest
 
 from tests.api.support.passes import change_space
-from tests.api.support.paths import HQ, PASSES
-from tests.api.support.responses import expect_ok
+from tests.api.support.paths import PASSES
 
 
 @pytest.fixture(autouse=True)
@@ -88,18 +87,3 @@ async def test_import_warns_when_it_adds_to_a_plan(office):
     assert [(line["code"], line["value"]) for line in warnings] == [("adds-to-plan", "alice")]
     assert (await office.post(f"{PASSES}/import", table))["warnings"] == []
     assert await office.left() == 52
-
-
-async def test_limits_without_the_spaces_hourly_desks_warn_before_anyone_has_passes(office):
-    policy = {"passes_required": True, "one_seat_at_a_time": True}
-    groups = {"group_policies": [{"group": "team", "policy": policy}]}
-    limits = {"policies": [{"space_id": "hq", "policy": policy}]}
-    alice = f"/api/v1/admin/users/{office.alice_id}"
-    changed_space = await expect_ok(await office.node.patch(HQ, groups, office.admin))
-    assert (await office.node.post(f"{alice}/limits", limits, office.admin)).status == 204
-    for response in (changed_space, await office.get(alice, office.admin)):
-        assert [warning["code"] for warning in response["warnings"]] == ["desks-by-day"]
-    policy["desks_by_hour"] = True
-    assert (await office.node.post(f"{alice}/limits", limits, office.admin)).status == 204
-    assert (await office.get(alice, office.admin))["warnings"] == []
-    assert (await expect_ok(await office.node.patch(HQ, groups, office.admin)))["warnings"] == []

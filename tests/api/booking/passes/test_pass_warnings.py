@@ -8,11 +8,11 @@ import pytest
 
 from tests.api.conftest import expect_problem
 from tests.api.support.passes import PassOffice
-from tests.api.support.paths import GROUPS, HQ
+from tests.api.support.paths import HQ
 from tests.api.support.responses import expect_ok
 
 PAYING = {"passes_required": True, "one_seat_at_a_time": True}
-FREE, SEVERAL = "books-without-passes", "several-seats-per-pass"
+FREE = "books-without-passes"
 
 
 def subjects(response: dict[str, Any]) -> list[tuple[str, str | None]]:
@@ -36,15 +36,9 @@ async def revise(office: PassOffice, path: str = "", **body: Any) -> list[tuple[
     return subjects(response)
 
 
-async def test_policy_change_warns_about_groups_that_would_no_longer_need_passes(office: PassOffice) -> None:
-    assert await revise(office, policy={"horizon_days": 30}) == [(SEVERAL, None)]
+async def test_policy_change_warns_only_if_it_drops_a_requirement_of_passes(office: PassOffice) -> None:
     assert await revise(office, policy=PAYING) == []
-    assert await revise(office, group_policies=[{"group": "team", "policy": PAYING}]) == []
-    waiver = [{"group": "team", "policy": {"horizon_days": 60}}]
-    assert await revise(office, group_policies=waiver) == [(FREE, "team")]
-    await office.book(2)
-    assert await revise(office, name="Renamed") == []
-    assert subjects(await office.get(HQ, office.admin)) == [(FREE, "team")]
+    assert await revise(office, group_policies=[{"group": "team", "policy": {"horizon_days": 60}}]) == []
     assert await revise(office, policy={"passes_required": False}) == [(FREE, None)]
     assert await revise(office, group_policies=[{"group": "team", "policy": PAYING}]) == []
     assert await revise(office, group_policies=[]) == [(FREE, "team")]
@@ -58,25 +52,6 @@ async def test_freeing_a_paid_zone_warns_and_freeing_its_seat_needs_consent(offi
     assert await revise(office, zone_rules=[{"zone": "attic", "groups": [], "approval_minutes": 60}]) == [
         (FREE, "attic")
     ]
-
-
-async def test_user_policy_or_group_change_warns_about_users_who_would_no_longer_need_passes(
-    office: PassOffice,
-) -> None:
-    node, path = office.node, f"/api/v1/admin/users/{office.alice_id}/limits"
-
-    def own(policy: dict[str, Any]) -> dict[str, Any]:
-        return {"policies": [{"space_id": "hq", "policy": policy}]}
-
-    assert subjects(await office.post(path, own({"horizon_days": 60}))) == [(FREE, "alice")]
-    assert await revise(office, policy=PAYING) == [(FREE, "alice")]
-    assert subjects(await office.post(path, own({"passes_required": True}))) == [(SEVERAL, "alice")]
-    assert (await node.post(path, own(PAYING), office.admin)).status == 204
-    await office.post(GROUPS, {"id": "flat", "name": "Flat rate"}, status=201)
-    await office.set(group_policies=[{"group": "flat", "policy": {}}])
-    joined = await office.post(f"{GROUPS}/flat/members", {"add": [office.alice_id, office.bob_id]})
-    assert subjects(joined) == [(FREE, "bob")]
-    assert subjects(await office.post(path, {})) == [(FREE, "alice")]
 
 
 @pytest.mark.parametrize(

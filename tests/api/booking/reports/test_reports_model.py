@@ -41,6 +41,13 @@ def is_open(minute: int) -> bool:
     return local(minute).date() != SHORT_DAY or 8 <= local(minute).hour < 17
 
 
+def is_closed(minute: int) -> bool:
+    """Return whether a minute is outside the opening hours, which last half an hour longer than the slots."""
+    return local(minute).date() == SHORT_DAY and not minute_of(SHORT_DAY, 8) <= minute < minute_of(
+        SHORT_DAY, 17, 30
+    )
+
+
 class Use(NamedTuple):
     seat: str
     at: datetime
@@ -161,16 +168,21 @@ class OccupancyModel:
     async def check_reports(self, first: date, last: date, kind: str) -> None:
         minutes = range(minute_of(first), minute_of(last + timedelta(1)))
         seats = [seat for seat in ZONES if (seat == ROOM) == (kind == "room")]
+        sitting = {
+            place: login
+            for place, login in self.sitting.items()
+            if not is_closed(place[1]) and place not in self.out_of_service
+        }
         uses = [
             Use(seat, local(at), login)
-            for (seat, at), login in self.sitting.items()
+            for (seat, at), login in sitting.items()
             if at in minutes and seat in seats
         ]
         opened = [
             Use(seat, local(at), "")
             for seat in seats
             for at in minutes
-            if (seat, at) in self.sitting or (is_open(at) and (seat, at) not in self.out_of_service)
+            if (seat, at) in sitting or (is_open(at) and (seat, at) not in self.out_of_service)
         ]
         query = f"?space_id=lab&from={first}&to={last}&kind={kind}&by="
         for by, key in KEYS.items():

@@ -246,10 +246,16 @@ async def test_flat_rates_and_fixed_desks_have_a_row_without_a_booking(office):
 
     desk = {"seat_id": "A2", "user_id": office.bob_id, "from": "2026-11-25", "until": "2026-12-10"}
     await office.post("/api/v1/spaces/hq/assignments", desk, status=201)
-    limits = {"policies": [{"space_id": "hq", "policy": {}}, {"space_id": "berlin", "policy": {}}]}
-    await office.post(f"/api/v1/admin/users/{office.alice_id}/limits", limits)
-    assert await fees(DECEMBER) == {"alice": ("hq", ""), "bob": ("", "2026-12-01 – 2026-12-10 hq, Desk A2")}
+    flat = {"passes_required": False}
+    limits = {"policies": [{"space_id": "hq", "policy": flat}, {"space_id": "berlin", "policy": flat}]}
+    assert (await office.node.post(f"/api/v1/admin/users/{office.alice_id}/limits", limits, office.admin)).ok
+    assert await fees(DECEMBER) == {
+        "alice": ("2026-12-01 – 2026-12-31 hq", ""),
+        "bob": ("", "2026-12-01 – 2026-12-10 hq, Desk A2"),
+    }
     assert await fees(f"{REPORT}?from=2026-10-01&to=2026-10-31") == {}, "neither had joined"
-    await office.set(group_policies=[{"group": "team", "policy": {}}])
+    await office.set(group_policies=[{"group": "team", "policy": flat}])
     assert (await office.node.post(f"/api/v1/admin/users/{office.alice_id}/block", {}, office.admin)).ok
-    assert await fees(f"{REPORT}?from=2027-01-01&to=2027-01-31") == {"bob": ("hq (Team)", "")}
+    assert await fees(f"{REPORT}?from=2027-01-01&to=2027-01-31") == {
+        "bob": ("2027-01-01 – 2027-01-31 hq (Team)", "")
+    }

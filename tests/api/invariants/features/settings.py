@@ -37,6 +37,7 @@ LIMITS = {
     "one_seat_everywhere": (True,),
 }
 NO_LIMITS = {name: type(values[0])() for name, values in LIMITS.items()}
+INHERITED = dict.fromkeys(LIMITS)
 WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 limits = st.sampled_from([(name, value) for name, values in LIMITS.items() for value in values])
@@ -110,7 +111,7 @@ class Settings(Machine):
         self.change_space("office", "", body, zones=zones)
 
     def set_group_policy(self, space, policy):
-        body = {"group_policies": [] if policy is None else [{"group": GROUP, "policy": policy}]}
+        body = {"group_policies": [] if policy is None else [{"group": GROUP, "policy": INHERITED | policy}]}
         self.change_space(space, "", body, group_policy=policy)
 
     def toggle_group(self, member):
@@ -128,12 +129,12 @@ class Settings(Machine):
         ).ok
 
     def set_own_limits(self, member, policy, barred):
-        model, body = self.model, {}
+        model, body = self.model, {"policies": [], "barred": None}
         model.own_policies.pop((member, "office"), None)
         model.barred.pop(member, None)
         if policy is not None:
             model.own_policies[member, "office"] = policy
-            body["policies"] = [{"space_id": "office", "policy": policy}]
+            body["policies"] = [{"space_id": "office", "policy": INHERITED | policy}]
         if barred is not None:
             place = self.place_at(("office", ""), barred)
             model.barred[member] = place.start, place.end

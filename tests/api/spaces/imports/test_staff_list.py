@@ -407,7 +407,7 @@ async def test_seat_import_keeps_a_zones_spelling_and_warns_of_leaving_a_paid_zo
 
 async def test_people_import_warns_of_a_group_that_books_without_passes(office):
     await import_table(office.node, "people", "login,team\nida,Flat")
-    await office.set(group_policies=[{"group": "flat", "policy": {}}])
+    await office.set(group_policies=[{"group": "flat", "policy": {"passes_required": False}}])
     view = await import_table(office.node, "people", "login,team\nida,Flat\nalice,Flat\nmax,Flat\njon,Sales")
     assert exemptions(view) == [3, 4]
 

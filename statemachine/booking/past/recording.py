@@ -1,0 +1,245 @@
+"""Stores, at the end of a log entry, the settings that the entry has replaced and that reports still need.
+
+A report combines a user's terms with a space's pricing. So a change of either adds one row, however many flat
+rates it begins or ends. Without a row, today's settings also stand for the past.
+
+A space that was never booked is still being set up, so its earlier hours and seats are not stored.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.addresses import has_left
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.past.model import (
+    NO_TERMS,
+    Opening,
+    PastOpening,
+    PastPricing,
+    PastSeat,
+    PastTerms,
+    SeatState,
+    Terms,
+)
+from deskraft.statemachine.booking.past.store import pricing_of
+from deskraft.statemachine.limits import PAST_SWEEP_STEP
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, timetable_of
+from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, SpecialDays
+from deskraft.statemachine.spaces.spaces.overrides import passes_choice
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+ROW_WORK = 8  # Work units for comparing and storing one row.
+
+
+def record(tables: Tables, context: ApplyContext) -> None:
+    """Store the earlier settings of all spaces and users that this entry has changed."""
+    replaced, cell = tables.past.replaced, context.now_ms // CELL_MS
+    changed_seats: dict[str, list[str]] = {}
+    for space_id, seat_id in replaced.seats:
+        changed_seats.setdefault(space_id, []).append(seat_id)
+    for space_id in dict.fromkeys([*replaced.spaces, *replaced.rules, *changed_seats]):
+        if space_id in tables.spaces.by_id:
+            _record_pricing(tables, space_id, cell)
+            if not tables.never_booked.has_space(space_id):
+                _record_opening(tables, space_id, cell)
+                _record_seats(tables, space_id, changed_seats.get(space_id, []), cell)
+    for user_id in dict.fromkeys(
+        [*replaced.users, *replaced.statuses, *replaced.limits, *replaced.deactivated]
+    ):
+        _record_terms(tables, user_id, cell)
+
+
+def begin(tables: Tables, context: ApplyContext) -> None:
+    """Mark the time from which the hours and seats of each booked space are known. An upgrade step."""
+    tables.past.replaced.is_open = tables.steps.context is not None  # For the rest of this entry.
+    cell, openings = context.now_ms // CELL_MS, tables.past.openings
+    for space in tables.spaces.by_id.values():
+        context.work += ROW_WORK
+        if not tables.never_booked.has_space(space.id):
+            opening = opening_of(space, tables.spaces.rules.get(space.id))
+            openings.add(PastOpening(openings.next_number, space.id, cell, opening))
+
+
+# --- Users --------------------------------------------------------------------------------------------------
+
+
+def terms_of(tables: Tables, user_id: str) -> Terms:
+    """Return a user's current terms."""
+    accounts = tables.accounts
+    if accounts.users[user_id].role == "admin" or has_left(tables, user_id):
+        return NO_TERMS
+    return _terms(tables, accounts.groups_of(user_id), accounts.own_limits.get(user_id))
+
+
+def _terms(tables: Tables, group_ids: tuple[str, ...], limits: OwnLimits | None) -> Terms:
+    policies = limits.policies if limits else ()
+    tables.meter.walk(len(group_ids) + 2 * len(policies))
+    return Terms(
+        tuple(group_id for group_id in group_ids if group_id in tables.past.priced_in),
+        tuple((own.space_id, choice) for own in policies if (choice := passes_choice(own)) is not None),
+    )
+
+
+def _replaced_terms(tables: Tables, user_id: str) -> Terms:
+    accounts, replaced = tables.accounts, tables.past.replaced
+    user = replaced.users.get(user_id, accounts.users[user_id])
+    status = replaced.statuses.get(user_id, accounts.statuses.get(user_id))
+    was_deactivated = replaced.deactivated.get(user_id, tables.sso.is_deactivated(user_id))
+    if user.role == "admin" or was_deactivated or (status is not None and status.blocked_at_ms):
+        return NO_TERMS
+    limits = replaced.limits.get(user_id, accounts.own_limits.get(user_id))
+    return _terms(tables, status.groups if status else (), limits)
+
+
+def _record_terms(tables: Tables, user_id: str, cell: int) -> None:
+    past, user = tables.past, tables.accounts.users[user_id]
+    tables.meter.charge(ROW_WORK)
+    terms = _replaced_terms(tables, user_id)
+    if terms != terms_of(tables, user_id):
+        joined_cell = past.replaced.users.get(user_id, user).created_at_ms // CELL_MS
+        since_cell = past.terms_since.get(user_id, joined_cell)
+        if since_cell < cell:
+            past.terms_since[user_id] = cell
+            if terms != NO_TERMS:
+                past.terms.add(PastTerms(past.terms.next_number, user_id, since_cell, cell, terms))
+    if not user.login_key:
+        past.terms_since.pop(user_id, None)
+        for row in list(past.terms.of(user_id)):
+            _anonymise(tables, row)
+
+
+def _anonymise(tables: Tables, row: PastTerms) -> None:
+    tables.meter.charge(ROW_WORK)
+    tables.past.terms.rewrite(replace(row, user_id=ERASED))
+
+
+def purge_users(tables: Tables, cutoffs: Mapping[str, int]) -> bool:
+    """Anonymise the next batch of terms that are beyond the retention period of every space that they concern.
+
+    Return whether the sweep is complete.
+    """
+    past, end = tables.past, tables.past.terms.next_number
+    first = max(past.swept + 1, next(iter(past.terms.rows), end))
+    numbers = range(first, min(first + PAST_SWEEP_STEP, end))
+    latest_cutoff = max(cutoffs.values(), default=0)
+    group_cutoffs: dict[str, int] = {}
+    past.swept = 0
+    for row in filter(None, map(past.terms.rows.get, numbers)):
+        if row.until_cell > latest_cutoff:
+            return True
+        tables.meter.walk(2 + len(row.terms.groups) + len(row.terms.own))
+        for group_id in row.terms.groups:
+            if group_id not in group_cutoffs:
+                space_ids = past.priced_in.get(group_id, ())
+                tables.meter.copy(len(space_ids))
+                group_cutoffs[group_id] = min(
+                    (cutoffs.get(space_id, 0) for space_id in space_ids), default=latest_cutoff
+                )
+        concerned = [group_cutoffs[group_id] for group_id in row.terms.groups]
+        concerned += [
+            cutoffs.get(space_id, 0) for space_id, _ in row.terms.own if space_id in tables.spaces.by_id
+        ]
+        if row.user_id != ERASED and row.until_cell <= min(concerned, default=latest_cutoff):
+            _anonymise(tables, row)
+    if numbers.stop < end:
+        past.swept = numbers[-1]
+    return not past.swept
+
+
+# --- Spaces and seats ---------------------------------------------------------------------------------------
+
+
+def opening_of(space: Space, rules: SpaceRules | None) -> Opening:
+    """Return a space's opening times under these rules."""
+    rules = rules or SpaceRules(space.id)
+    week = timetable_of(space, rules, ()).week
+    return Opening(space.timezone, space.slot_minutes, week, rules.special_days, rules.retired)
+
+
+def seat_state_of(details: SeatDetails | None, *, is_listed: bool) -> SeatState | None:
+    """Return the state of a seat with these details, or None if the seat does not exist."""
+    if details is None:
+        return SeatState(retired=False, is_room=False, zone="", outages=()) if is_listed else None
+    outages = tuple((outage.start_cell, outage.end_cell) for outage in details.outages)
+    return SeatState(details.retired, details.kind == "room", details.zone, outages)
+
+
+def _record_pricing(tables: Tables, space_id: str, cell: int) -> None:
+    past = tables.past
+    if space_id not in past.replaced.rules:
+        return
+    before, after = pricing_of(past.replaced.rules[space_id]), pricing_of(tables.spaces.rules.get(space_id))
+    tables.meter.charge(ROW_WORK + 4 * (len(before.groups) + len(after.groups)))
+    rows = past.pricings.of(space_id)
+    if before != after and not (rows and rows[-1].until_cell == cell):
+        groups = tables.accounts.groups
+        named = tuple(
+            replace(group, name=groups[group.group_id].name) if group.group_id in groups else group
+            for group in before.groups
+        )
+        past.add_pricing(
+            PastPricing(past.pricings.next_number, space_id, cell, replace(before, groups=named))
+        )
+
+
+def _record_opening(tables: Tables, space_id: str, cell: int) -> None:
+    past, space, rules = tables.past, tables.spaces.by_id[space_id], tables.spaces.rules.get(space_id)
+    rows = past.openings.of(space_id)
+    since_cell = rows[-1].until_cell if rows else 0
+    before = opening_of(past.replaced.spaces.get(space_id, space), past.replaced.rules.get(space_id, rules))
+    after = opening_of(space, rules)
+    tables.meter.charge(ROW_WORK)
+    if before == after or since_cell == cell:
+        return
+    tables.meter.walk(len(before.special_days) + len(after.special_days))
+    before = _opening_between(before, since_cell, cell)
+    if before != _opening_between(after, since_cell, cell):
+        past.openings.add(PastOpening(past.openings.next_number, space_id, cell, before))
+
+
+def _opening_between(opening: Opening, since_cell: int, until_cell: int) -> Opening:
+    """Return the opening times with only the special days that can lie between these cells in some time zone."""
+    first = EPOCH_DAY + since_cell // CELLS_PER_DAY - 1
+    last = EPOCH_DAY + until_cell // CELLS_PER_DAY + 1
+    special_days = tuple(
+        SpecialDays(max(days.first_day, first), min(days.last_day, last), days.hours, "")
+        for days in opening.special_days
+        if days.first_day <= last and first <= days.last_day
+    )
+    return replace(opening, special_days=special_days)
+
+
+def _record_seats(tables: Tables, space_id: str, seat_ids: list[str], cell: int) -> None:
+    if not seat_ids:
+        return
+    past, space = tables.past, tables.spaces.by_id[space_id]
+    labels = {seat.id: seat.label for seat in past.replaced.spaces.get(space_id, space).seats}
+    tables.meter.copy(len(labels))
+    listed = tables.occupancy.positions(space_id)
+    for seat_id in seat_ids:
+        rows, details = past.seats.of((space_id, seat_id)), past.replaced.seats[space_id, seat_id]
+        since_cell = rows[-1].until_cell if rows else 0
+        tables.meter.charge(ROW_WORK + (len(details.outages) if details else 0))
+        before, after = (
+            _seat_between(state, since_cell, cell)
+            for state in (
+                seat_state_of(details, is_listed=seat_id in labels),
+                seat_state_of(tables.spaces.details_of(space_id, seat_id), is_listed=seat_id in listed),
+            )
+        )
+        if before != after and since_cell < cell:
+            label = details.label if details else labels.get(seat_id, "")
+            past.add_seat(PastSeat(past.seats.next_number, space_id, seat_id, cell, before, label))
+
+
+def _seat_between(state: SeatState | None, since_cell: int, until_cell: int) -> SeatState | None:
+    """Return the seat's state with only the parts of its outages that lie between these cells."""
+    if state is None or not state.outages:
+        return state
+    clipped = ((max(start, since_cell), min(end, until_cell)) for start, end in state.outages)
+    return replace(state, outages=tuple((start, end) for start, end in clipped if start < end))

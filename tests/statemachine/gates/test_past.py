@@ -1,0 +1,101 @@
+"""Tests of inherited limits and of the earlier settings that reports need, which rules version 11 introduced."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.transfers.model import TransferHoldings
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy, SetLimits
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.assignments.model import EVERY_WEEKDAY, NO_END, AssignSeat, NewAssignment
+from deskraft.statemachine.booking.policies import policy_for
+from deskraft.statemachine.limits import MAX_PAST_ROWS_EACH, PAST_SWEEP_STEP
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Policy, SpaceRules
+from deskraft.statemachine.spaces.spaces.overrides import stored_form
+from scripts.tools.model.builders import DAY_MS
+from tests.statemachine.support.offices import StaffedOffice
+from tests.statemachine.support.spaces import DATE
+from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_as, upgraded
+
+FLAT = OwnPolicy("hq", Policy())
+
+
+def set_limits(world, *policies):
+    assert send_as(world, SetLimits("ann", policies, (0, 0))).ok
+
+
+def keep_root_logged_in(world):
+    accounts = world.state.accounts
+    accounts.replace_session(replace(accounts.sessions["s-root"], expires_at_ms=world.now_ms + 2 * DAY_MS))
+
+
+def change_flat_rate(world, times):
+    keep_root_logged_in(world)
+    for number in range(times):
+        world.now_ms += CELL_MS
+        set_limits(world, OwnPolicy("hq", Policy(passes_required=bool(number % 2))))
+
+
+@pytest.mark.parametrize(("version", "is_stored"), [(10, False), (11, True)])
+def test_limits_can_inherit_from_rules_version_11(version, is_stored):
+    world = StaffedOffice(version=version)
+    own = OwnPolicy("hq", *stored_form({"weekly_minutes": 600}))
+    world.batch(world.envelope(SetLimits("ann", (own,), (0, 0)), session="s-root"))
+    assert (
+        any(
+            entry.inherited
+            for limits in world.state.accounts.own_limits.values()
+            for entry in limits.policies
+        )
+        == is_stored
+    )
+
+
+def test_stored_limits_still_replace_the_spaces_after_the_upgrade():
+    world = StaffedOffice(version=10)
+    assert world.set_rules(SpaceRules("hq", policy=Policy(horizon_days=30, passes_required=True))).ok
+    set_limits(world, OwnPolicy("hq", Policy(weekly_minutes=600)))
+    assert policy_for(upgraded(world).state, "ann", "hq") == Policy(weekly_minutes=600)
+
+
+def test_limits_that_are_based_on_outdated_ones_are_refused():
+    world = StaffedOffice()
+    set_limits(world, FLAT)
+    assert send_as(world, SetLimits("ann", (), (1, 2), OwnLimits("ann"))).code == "rules-changed"
+
+
+@pytest.mark.parametrize(("version", "rows"), [(10, 0), (11, 1)])
+def test_earlier_flat_rate_is_stored_from_rules_version_11(version, rows):
+    world = StaffedOffice(version=version)
+    change_flat_rate(world, 2)
+    assert len(world.state.past.terms.rows) == rows
+    assert_valid_and_restorable(world)
+
+
+def test_earlier_terms_are_bounded_and_anonymised_in_steps():
+    world = StaffedOffice()
+    assert world.set_rules(SpaceRules("hq", keep_history_months=1)).ok
+    change_flat_rate(world, MAX_PAST_ROWS_EACH + 10)
+    rows = world.state.past.terms.rows
+    assert len(rows) == MAX_PAST_ROWS_EACH > PAST_SWEEP_STEP
+    world.now_ms += 40 * DAY_MS
+    world.batch()
+    assert world.state.past.swept
+    assert_valid_and_restorable(world)
+    drain(world)
+    assert {row.user_id for row in rows.values()} == {ERASED}
+
+
+@pytest.mark.parametrize(("version", "holders"), [(10, ["bob"]), (11, ["ann", "bob"])])
+def test_hand_over_keeps_a_desks_past_with_its_holder_from_rules_version_11(version, holders):
+    world = StaffedOffice(version=version)
+    desk = NewAssignment("fixed", "hq", "A1", "ann", DATE, NO_END, EVERY_WEEKDAY)
+    revision = world.state.spaces.by_id["hq"].revision
+    assert send_as(world, AssignSeat(desk, revision, ((0, 0),), ChangeConsent("", "keep", ""))).ok
+    keep_root_logged_in(world)
+    world.now_ms += DAY_MS
+    assert send_as(world, TransferHoldings("ann", "bob", meetings_only=False, new_ids=())).ok
+    assert [desk.user_id for desk in world.state.assignments.of_space("hq")] == holders
+    assert_valid_and_restorable(world)
