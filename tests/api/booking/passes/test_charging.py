@@ -510,7 +510,8 @@ async def test_booking_made_under_rules_version_3_is_charged_correctly_after_upg
 ) -> None:
     state = office.node.replica.state
     state.version = 3
-    state.past.drop_space("hq")  # Version 3 stores no earlier settings.
+    state.past.drop_space("hq")  # Version 3 stores no earlier settings, and no revisions of time zones.
+    state.zone_data.clear()
     for user in list(state.accounts.users.values()):
         state.accounts.put_user(replace(user, admission=""))  # Version 3 does not record admissions.
     await sell_room_hours(office, 6)
