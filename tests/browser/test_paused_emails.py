@@ -45,6 +45,8 @@ async def test_page_asks_a_returner_for_a_code_whenever_it_opens(node, open_page
     page = await open_as_ida(node, open_page)
     notice = page.locator("#paused-emails")
     await expect(notice).to_contain_text("Your account was blocked for a time.")
+    await press(page, "Later")
+    await expect(notice).to_have_count(0)
     await page.reload()
     await expect(notice).to_contain_text(IDA)
     await expect(page.locator("#bell-list")).to_contain_text("blocked for a time. Your emails are paused")

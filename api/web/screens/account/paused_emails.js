@@ -5,7 +5,7 @@ import { byId, el, fill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { onLanguage, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
-import { hash } from "../../lib/route.js";
+import { hash, route } from "../../lib/route.js";
 import { onUser, renew, user } from "../../lib/session.js";
 import { button, toast } from "../../lib/ui.js";
 import { field } from "../admin/forms.js";
@@ -47,9 +47,16 @@ async function refresh() {
     href: hash("account", { part: "notifications" }),
     text: translate(address ? "messages.otherAddress" : "messages.title"),
   });
-  fill(notice, el("p", { id: "paused-why", text: why }), address ? codeForm(address, toAccount) : toAccount);
+  fill(
+    notice,
+    el("p", { id: "paused-why", text: why }),
+    address ? codeForm(address, toAccount) : el("div", { class: "row" }, toAccount, laterButton()),
+  );
   byId("main").before(notice);
 }
+
+/** Build the button that puts the notice away until the page, or its account screen, opens again. */
+const laterButton = () => button(translate("messages.later"), () => notice.remove(), "quiet");
 
 function codeForm(address, toAccount) {
   const code = codeInput({ maxlength: 32, autocapitalize: "characters" });
@@ -67,13 +74,14 @@ function codeForm(address, toAccount) {
   return el(
     "form",
     { class: "stack", on: { submit } },
-    el("div", { class: "row" }, button(translate("messages.sendCode"), send, "main"), toAccount),
+    el("div", { class: "row" }, button(translate("messages.sendCode"), send, "main"), laterButton()),
     el(
       "div",
       { class: "row" },
       field(translate("messages.code"), code),
       el("button", { type: "submit", text: translate("factors.confirm") }),
     ),
+    toAccount,
   );
 }
 
@@ -82,5 +90,6 @@ export function askForCodeWhilePaused() {
   const followUser = () => (user()?.emails_paused ? refresh() : hide());
   onUser(followUser);
   onLanguage(() => shown && refresh());
+  addEventListener("hashchange", () => shown && route().path === "account" && byId("main").before(notice));
   followUser();
 }
