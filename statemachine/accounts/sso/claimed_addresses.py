@@ -12,7 +12,7 @@ from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.sso.model import Claims, LinkedIdentity
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 from deskraft.statemachine.delivery.notifications.model import Notifications, NotificationsSet
-from deskraft.statemachine.delivery.notifications.rules import accept_proof
+from deskraft.statemachine.delivery.notifications.proofs import accept_proof
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
