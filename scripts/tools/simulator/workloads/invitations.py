@@ -16,6 +16,7 @@ from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewGroup, NewPerson
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.user_actions import Chosen, Person
 
 if TYPE_CHECKING:
@@ -44,7 +45,10 @@ def next_act(
             PersonalLink(user_id, sha256(f"{name} {user_id}".encode()).digest())
             for user_id in rng.sample(user_ids, min(2, len(user_ids)))
         )
-        invite = InvitePeople(name, new_links, rng.choice(LIFETIMES_MS), rng.random() < 0.5, "en")
+        is_named = roll < 0.5 and state.version >= SINCE["InvitePeople.is_named"]
+        invite = InvitePeople(
+            name, new_links, rng.choice(LIFETIMES_MS), rng.random() < 0.5, "en", is_named=is_named
+        )
         return administrator, ("invite", invite)
     accept = AcceptInvitation(rng.choice(links[-RECENT:]).secret_hash, f"first-{name}")
     return Person(NEWCOMERS), ("accept-invitation", accept)
