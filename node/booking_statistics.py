@@ -35,6 +35,7 @@ from zoneinfo import ZoneInfo
 
 from deskraft.node.archive.columns import BATCH_ROWS, CONTINUES, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
+from deskraft.node.leavers_in_reports import counted_booking
 from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
 from deskraft.node.seat_usage import read_usage, runs_of, sliced
 from deskraft.node.space_past import SpacePast
@@ -277,7 +278,7 @@ async def all_batches(
     ):
         yield batch
     async for bookings in scan(state, archive, ranges, segment_of(view.rows)):
-        counted = (booking for booking in bookings if booking.id not in approved)
+        counted = (counted_booking(state, booking) for booking in bookings if booking.id not in approved)
         for batch in batches_of(_with_person(state, booking) for booking in counted):
             yield batch
     if archive is not None and segment_of(view.rows):

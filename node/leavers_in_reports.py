@@ -29,11 +29,22 @@ def live_bookings_of_leavers(state: State) -> Iterator[Booking]:
 
 def is_charge_held(state: State, line: LedgerLine) -> bool:
     """Return whether a charge or refund is for a blocked leaver's desk after the last day."""
-    if line.user_id not in state.departures.holding or not state.departures.is_gone_on(line.user_id, line.day):
+    if line.user_id not in state.departures.holding or not state.departures.is_gone_on(
+        line.user_id, line.day
+    ):
         return False
     booking = state.bookings.by_id.get(line.booking_id)
     # An archived booking has been refunded, or its charge stands.
     return booking is not None and is_held(state, booking)
+
+
+def is_advance_held(state: State, line: LedgerLine) -> bool:
+    """Return whether a line draws on a blocked leaver's plan for a desk after the last day."""
+    user_id = line.key.user_id
+    is_for_desk = line.kind == "advanced" and line.key.unit != "room_hour"
+    return (
+        is_for_desk and user_id in state.departures.holding and state.departures.is_gone_on(user_id, line.day)
+    )
 
 
 def counted_desk(state: State, desk: Assignment) -> Assignment:

@@ -9,6 +9,8 @@ from typing import NamedTuple, TypeVar
 
 from deskraft.node.archive.columns import used_key
 from deskraft.node.archive.reader import ArchiveReader
+from deskraft.node.leavers_in_reports import live_bookings_of_leavers
+from deskraft.statemachine.accounts.departures.dates import is_held
 from deskraft.statemachine.booking.approval.held_places import approved_place
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.usage import used_range
@@ -72,9 +74,12 @@ async def read_usage(
                 unapproved &= ~range_bits(approved.start_cell, approved.end_cell, cells)
             if request.seat_id in booked:
                 booked[request.seat_id] &= ~unapproved
+    async for booking in sliced(live_bookings_of_leavers(state) if booked else ()):
+        if booking.space_id == space_id and booking.seat_id in booked and is_held(state, booking):
+            booked[booking.seat_id] &= ~range_bits(booking.start_cell, booking.end_cell, cells)
     used = dict.fromkeys(used_seats, 0)
     async for booking in sliced(_ended_early(state, space_id, start, end) if used else ()):
-        if booking.seat_id in used:
+        if booking.seat_id in used and not is_held(state, booking):
             used[booking.seat_id] |= range_bits(*used_range(booking), cells)
     if archive is not None and (booked or used) and start < state.archive.mark.used_until_cell:
         archived = await archive.taken(

@@ -13,6 +13,7 @@ from deskraft.node.archive.columns import CONTINUES, HOUR_MS, NO_PERSON, Batch, 
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_statistics import Span, all_batches, confirmed_time, pasts_of
 from deskraft.node.space_past import SpacePast
+from deskraft.node.leavers_in_reports import is_charge_held
 from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import MAX_LEDGER_LINES
@@ -110,7 +111,7 @@ class PeopleTally:
         # The order does not matter here, and copying a full ledger in its order would hold up the event loop.
         lines: list[LedgerLine] = list(dict.values(passes.ledger))
         async for line in paced(lines):
-            if line.kind not in ("spent", "refunded"):
+            if line.kind not in ("spent", "refunded") or is_charge_held(self._state, line):
                 continue
             if not line.day:
                 self._undated_until_ms = max(self._undated_until_ms, line.at_ms)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from deskraft.api.booking.passes.ledger_dates import LedgerDates
 from deskraft.api.core.transport.pacing import paced
+from deskraft.node.leavers_in_reports import is_advance_held
 from deskraft.statemachine.booking.passes.advances import promised
 from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine
 from deskraft.statemachine.booking.passes.units import Unit
@@ -58,7 +59,7 @@ class SalesTally:
             if line.carried and dates.written_on(line) >= days.start:
                 self.is_incomplete = True
             day = dates.of(line)
-            if day not in days:
+            if day not in days or is_advance_held(self._state, line):
                 continue
             if line.kind == "advanced":
                 advanced[line.key, line.group_name][day] += line.amount

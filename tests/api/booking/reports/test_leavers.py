@@ -1,0 +1,99 @@
+"""The reports leave out a leaver's desks after the last day, and freeing those desks changes no figure."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.api.support.leavers import open_office
+from tests.api.support.paths import HQ, PASSES, USERS
+
+REPORTS = "/api/v1/admin/reports"
+
+
+@pytest.fixture
+async def office(node):
+    return await open_office(node)
+
+
+async def reports(office, first, last):
+    period = f"from={office.day(first)}&to={office.day(last)}"
+    return [
+        await office.get(f"{REPORTS}/{path}&{period}", office.admin)
+        for path in ("people?", "occupancy?space_id=hq&by=day", "bookings?space_id=hq&by=day")
+    ]
+
+
+def figures(people, occupancy, bookings):
+    """Return the rows' logins, the charged days, and the booked minutes by two reports."""
+    return (
+        [row["user"]["login"] for row in people["rows"]],
+        people["total"]["charged_days"],
+        sum(row["taken_minutes"] for row in occupancy["rows"]),
+        bookings["total"]["minutes"],
+    )
+
+
+async def test_later_desks_leave_the_reports_at_the_block_and_stay_out(office):
+    await office.assign()
+    for days in (1, 3, 20):
+        await office.book(days, seat="A2")
+    await office.set_last_day(1)
+    await office.go_to(2, 0, 1)
+    until_last_day, later = await reports(office, 0, 1), await reports(office, 2, 30)
+    assert figures(*later) == ([], 0, 0, 0)
+    assert until_last_day[0]["rows"][0]["fixed_desks"][0]["until"] == office.day(1)
+    assert until_last_day[0]["total"]["charged_days"] == 1
+
+    await office.go_to(10, 12)
+    assert (await reports(office, 0, 1), await reports(office, 2, 30)) == (until_last_day, later)
+    await office.act("unblock")
+    await office.go_to(25, 12)
+    assert (await reports(office, 0, 1), await reports(office, 2, 30)) == (until_last_day, later)
+
+
+async def test_unblocking_within_seven_days_brings_the_bookings_back(office):
+    await office.book(3)
+    before = figures(*await reports(office, 2, 5))
+    await office.set_last_day(1)
+    await office.go_to(6, 12)
+    assert figures(*await reports(office, 2, 5)) == ([], 0, 0, 0)
+    await office.act("unblock")
+    assert figures(*await reports(office, 2, 5)) == before == (["alice"], 1, 60, 60)
+
+
+async def test_what_a_leaver_drew_from_the_next_month_of_a_plan_is_not_invoiced(office):
+    await office.set(policy={"passes_required": True, "desks_by_hour": True})
+    plan = {"unit": "desk_hour", "amount": 8, "repeat": "monthly", "pays_for": "own-month"}
+    await office.post(PASSES, plan | {"user_id": office.alice_id}, status=201)
+    await office.book(35)
+    await office.set_last_day(27)
+    for days in (28, 40):
+        await office.go_to(days, 12)
+        assert (await reports(office, 28, 60))[0]["rows"] == []
+
+
+async def test_meeting_after_the_last_day_stays_in_the_reports(office):
+    await office.node.patch(f"{HQ}/seats/A3", {"kind": "room", "capacity": 4}, office.admin)
+    await office.grant(5, unit="room_hour")
+    await office.book(3, seat="A3")
+    await office.set_last_day(1)
+    await office.go_to(5, 12)
+    total = (await reports(office, 2, 5))[0]["total"]
+    assert (total["room_hours"], total["charged_room_hours"]) == (1, 1)
+
+
+async def test_no_flat_rate_or_fixed_desk_is_invoiced_after_the_last_day(office):
+    limits = {"policies": [{"space_id": "hq", "policy": {"passes_required": False}}]}
+    assert (await office.node.post(f"{USERS}/{office.alice_id}/limits", limits, office.admin)).ok
+    await office.assign()
+    await office.set_last_day(5)
+    for days in (0, 6, 20):
+        await office.go_to(days, 12)
+        (row,) = (await reports(office, 0, 30))[0]["rows"]
+        assert (row["flat_rates"][0]["until"], row["fixed_desks"][0]["until"]) == (
+            office.day(5),
+            office.day(5),
+        )
+        assert (await reports(office, 6, 15))[0]["rows"] == []
+    await office.act("unblock")
+    assert (await reports(office, 6, 15))[0]["rows"] == []
