@@ -35,7 +35,7 @@ from zoneinfo import ZoneInfo
 
 from deskraft.node.archive.columns import BATCH_ROWS, CONTINUES, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
-from deskraft.node.leavers_in_reports import counted_booking
+from deskraft.node.leavers_in_reports import counted_booking, counted_desk
 from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
 from deskraft.node.seat_usage import read_usage, runs_of, sliced
 from deskraft.node.space_past import SpacePast
@@ -274,7 +274,9 @@ async def all_batches(
     ]
     approved = {booking.id: approved_booking(state, booking) or booking for booking in changing}
     for batch in batches_of(
-        _with_person(state, booking) for booking in approved.values() if booking.space_id in ranges
+        _with_person(state, counted_booking(state, booking))
+        for booking in approved.values()
+        if booking.space_id in ranges
     ):
         yield batch
     async for bookings in scan(state, archive, ranges, segment_of(view.rows)):
@@ -318,7 +320,7 @@ async def _add_fixed_desks(
     """
     space, store = span.space, state.assignments
     desks = [
-        desk
+        counted_desk(state, desk)
         for desk in store.of_space(space.id)
         if desk.seat_id in taken and reach_of(desk) > span.start_cell
     ]

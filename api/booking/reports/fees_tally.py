@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from deskraft.api.core.transport.pacing import paced
 from deskraft.node.booking_statistics import Span
 from deskraft.node.delivery.icalendar import label_of
+from deskraft.node.leavers_in_reports import counted_desk
 from deskraft.node.space_past import periods_within
 from deskraft.node.time_zones import offsets_in_use
 from deskraft.statemachine.accounts.users.model import ERASED
@@ -47,7 +48,7 @@ class FeesTally:
         all_terms = None
         for span in self._spans:
             async for desk in paced(self._state.assignments.of_space(span.space.id)):
-                if view := self._fixed_desk(desk, span):
+                if view := self._fixed_desk(counted_desk(self._state, desk), span):
                     self.fixed_desks[desk.user_id].append(view)
             if pricings := self._pricings(span):
                 all_terms = all_terms or await self._all_terms()
@@ -101,6 +102,7 @@ class FeesTally:
         async for row in paced(all_terms):
             for start, end, group in _flat_periods(row, space_id, pricings):
                 first, last = day_at(offsets, start), day_at(offsets, end) - 1
+                last = min(last, self._state.departures.last_day_of(row.user_id) or last)
                 if first <= last:
                     rate = FlatRateView(space_id, self._group_view(group), _iso(first), _iso(last))
                     _append(

@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from deskraft.api.core.local_time import first_instant, zone_of
 from deskraft.node.archive.reader import ArchiveReader
+from deskraft.node.leavers_in_reports import fixed_cells
 from deskraft.node.seat_usage import range_bits, read_usage, sliced
 from deskraft.node.space_past import SpacePast
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
@@ -118,7 +119,7 @@ async def tally_of(
     taken, free_to_take = _Sums([]), _Sums([])
     async for seat_id in sliced(seat_ids):
         usable = ~past.lost(seat_id)
-        fixed = state.assignments.held_cells(space.id, seat_id, start, end) & past.opened
+        fixed = fixed_cells(state, space.id, seat_id, start, end) & past.opened
         # The bitmaps total megabytes, so pop them to free the memory incrementally.
         occupied = booked.pop(seat_id) | used.pop(seat_id) | fixed
         for period in past.seats[seat_id]:
