@@ -64,12 +64,14 @@ class Browsing(BaseClient):
         attributes: Sequence[str] = (),
         fields: Sequence[str] = (),
         zone: str | None = None,
+        user_id: str | None = None,
     ) -> Availability:
         """Return the state of each seat's slots on a local date; the caller's own slots are "mine". `attributes` and `fields`,
-        such as "standing" or "screen>=27", select the seats that have all of them.
+        such as "standing" or "screen>=27", select the seats that have all of them. With `user_id`, staff and deputies
+        get that user's slots, zones and limits.
         """
         path = f"/api/v1/spaces/{quote(space_id, safe='')}/availability"
-        query = {"date": date, "zone": zone, **_having(attributes, fields)}
+        query = {"date": date, "zone": zone, "user_id": user_id, **_having(attributes, fields)}
         return await self._read(path, Availability, query, signed=self._signs)
 
     async def suggestions(

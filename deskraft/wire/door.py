@@ -45,6 +45,7 @@ class SeatNowView(Struct, frozen=True):
     ]
     who: Annotated[str | None, Meta(description="The occupant's initials, on screens that may show them.")]
     next: Annotated[NextView | None, Meta(description="The next booking of today or tomorrow.")]
+    kind: Annotated[str, known("desk", "room")] = "desk"
 
 
 class NowView(Struct, frozen=True):

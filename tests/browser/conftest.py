@@ -32,6 +32,7 @@ from tests.browser.assertions import WAIT_MS
 from tests.browser.chromium import NoChromiumError, launch_first_usable, quickest_first
 from tests.browser.pages import LOCALES, VIEWPORTS, Scheme, goto_as
 from tests.browser.profiles import Profiles
+from tests.browser.support.coworking import Coworking, furnish
 
 # Prefix of Chromium's console message for a request that got an error status or no response.
 REFUSED = "Failed to load resource:"
@@ -241,3 +242,15 @@ async def page(node: Node, open_page: OpenPage) -> Page:
     opened = await open_page("about:blank")
     await goto_as(opened, str(node.client.make_url("/#/history")), "root", PASSWORD)
     return opened
+
+
+@pytest_asyncio.fixture(loop_scope="session")
+async def coworking(node: Node, open_page: OpenPage) -> Coworking:
+    """Return the realistic space of `support/coworking.py`, with its clerk and members."""
+    return await Coworking(node, open_page).open()
+
+
+@pytest_asyncio.fixture(loop_scope="session")
+async def furnished(node: Node) -> None:
+    """Make `hq` the realistic space of `support/coworking.py`, for tests that bring their own people."""
+    await furnish(node)

@@ -25,7 +25,9 @@ async def test_fixed_desk_is_assigned_then_freed_for_a_day_taken_back_and_unassi
         await assert_no_sideways_scroll(shown)
 
     url = str(node.client.make_url("/").with_host("127.0.0.1"))
-    page = await open_busy_desk(node, open_page, "desk?space=hq&as=list", language=language, device=device)
+    page = await open_busy_desk(
+        node, open_page, "desk?space=hq&as=list", language=language, device=device, is_tidy=True
+    )
     await expect(page.locator("[data-booking]")).to_have_count(3)
     if device == "phone":
         await page.locator("#desk-more").click()

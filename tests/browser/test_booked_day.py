@@ -29,6 +29,7 @@ async def set_policy(node: Node, **policy: Any) -> None:
     assert (await node.patch(HQ, {"policy": policy}, await node.admin())).status == 200
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_user_books_desk_starting_now_extends_booking_and_ends_it_early(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:
@@ -80,6 +81,7 @@ async def test_user_books_desk_starting_now_extends_booking_and_ends_it_early(
 
 
 @pytest.mark.parametrize(("closes", "ends", "offers"), [(22, 21, 1), (22, 22, 0), (24, 24, 0)])
+@pytest.mark.usefixtures("furnished")
 async def test_extend_is_not_offered_at_closing_time(
     node: Node, open_page: OpenPage, alice: str, closes: int, ends: int, offers: int
 ) -> None:
@@ -92,6 +94,7 @@ async def test_extend_is_not_offered_at_closing_time(
     await expect(page.locator("[data-act=extend]")).to_have_count(offers)
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_begun_booking_is_in_progress_everywhere_and_asks_before_it_is_cancelled(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:

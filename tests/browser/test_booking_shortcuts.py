@@ -85,6 +85,7 @@ async def test_desk_suggestion_for_part_of_day_prefers_favourite_seat(
     await expect(mine).to_have_attribute("data-state", "mine")
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_series_has_the_chosen_weekdays(node: Node, open_page: OpenPage, alice: str) -> None:
     page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}", device="phone")
     await tile(page, "B1").tap()
@@ -110,6 +111,7 @@ async def test_full_space_offers_desks_in_other_spaces(node: Node, open_page: Op
     await expect(bar(page)).to_contain_text("Booked: Desk N1 · 08:00–09:00")
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_later_series_dates_are_moved_together_and_cancelled_by_date_range(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:
@@ -135,6 +137,7 @@ async def test_later_series_dates_are_moved_together_and_cancelled_by_date_range
     await expect(row(page, third)).to_be_visible()
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_booking_on_out_of_service_seat_moves_to_another_seat_with_one_click(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:
@@ -152,6 +155,7 @@ async def test_booking_on_out_of_service_seat_moves_to_another_seat_with_one_cli
     await expect(row(page, booking)).not_to_contain_text("out of service")
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_user_with_delegated_access_books_and_cancels_for_colleague(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:
@@ -171,7 +175,7 @@ async def test_user_with_delegated_access_books_and_cancels_for_colleague(
     await bar(page).get_by_role("button", name="Book", exact=True).click()
     await expect(page.locator(".ticket-fact").first).to_contain_text("For bob")
     await close_ticket(page)
-    await expect(cell(page, "Desk A3, 10:00", "taken")).to_be_visible()
+    await expect(cell(page, "Desk A3, 10:00", "yours")).to_be_visible()
     bob_id = await id_of(node, bob)
     await page.goto(str(node.client.make_url("/#/mine")))
     await page.get_by_label("Whose bookings").select_option("bob")
@@ -184,6 +188,7 @@ async def test_user_with_delegated_access_books_and_cancels_for_colleague(
     assert states == ["cancelled"]
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_deputy_books_a_series_for_the_colleague_and_not_for_herself(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:

@@ -60,6 +60,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
     await expect(start_chip(form, "10:00")).to_be_checked()
     await expect(form.locator("[name=seat]")).not_to_contain_text("A1")
     await form.locator("[name=who]").fill("Vera Orlova")
+    await form.locator("input[value=guest]").check()
     await form.get_by_role("button", name=words["send"]).click()
     await expect(booking_row(page, "Vera Orlova")).to_contain_text(words["here"])
 
@@ -218,7 +219,7 @@ async def test_front_desk_on_phone_fits_five_rows_and_switches_days(node: Node, 
     dave = await node.user("dave")
     for hour in (9, 10):
         await booked(node, dave, "B1", MONDAY, hour)
-    page = await open_busy_desk(node, open_page, device="phone", language="ru")
+    page = await open_busy_desk(node, open_page, is_tidy=True, device="phone", language="ru")
     rows = page.locator("[data-booking]")
     await expect(rows).to_have_count(5)
     fifth, tabs = await rows.last.bounding_box(), await page.locator("#nav").bounding_box()

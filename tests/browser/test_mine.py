@@ -88,6 +88,7 @@ async def test_day_headings_name_the_year_only_when_far_away(
     await expect(page.locator(".mine h2")).to_have_text(headings)
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_booking_is_moved_and_move_is_undone(
     node: Node, open_page: OpenPage, alice: str, bob: str
 ) -> None:
@@ -124,6 +125,7 @@ async def test_booking_is_moved_and_move_is_undone(
     await expect(row(page, booking)).to_contain_text("Desk A1")
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_move_is_rejected_if_booking_changed_elsewhere(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:

@@ -126,6 +126,7 @@ async def test_night_of_an_always_open_space_is_folded_and_no_start_is_cut(node,
 
 
 @pytest.mark.parametrize("limit", ["longest_minutes", "daily_minutes"])
+@pytest.mark.usefixtures("furnished")
 async def test_extend_is_the_button_of_the_last_hour_and_ends_at_the_limit(node, open_page, limit):
     await set_policy(node, **{limit: 180})
     await booked(node, await node.user(), "A1", SUNDAY, 16, 2)
@@ -162,6 +163,7 @@ async def test_tap_outside_closes_a_menu_that_the_browser_leaves_open(node, open
     await expect(menu).to_be_hidden()
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_move_returns_to_her_desk_once_it_is_free(node, open_page):
     await booked(node, await node.user(), "A3", MONDAY, 15)
     await booked(node, await node.user("bob"), "A3", MONDAY, 16)
@@ -201,6 +203,7 @@ async def test_deputy_who_loses_the_race_gets_another_desk_for_the_same_person(n
     await expect(page.locator(".ticket-fact").first).to_contain_text("For bob")
 
 
+@pytest.mark.usefixtures("furnished")
 async def test_ticket_follows_a_move_to_another_day_and_its_toast_covers_no_heading(node, open_page):
     await draw_plan(node)
     await node.register("alice")

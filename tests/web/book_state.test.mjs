@@ -149,9 +149,8 @@ test("the last date's desk is not on offer while another date loads", () => {
   assert.equal(state.offers(place), false);
 });
 
-test("the person and the repeat outlast a lost race, but not a booking", () => {
-  const state = open(AFTERNOON);
-  state.setWhom("bob");
+test("the repeat outlasts a lost race, and the person a booking too", () => {
+  const state = open(AFTERNOON, { whom: "bob" });
   state.setRepeat("FREQ=WEEKLY");
   const { place } = state.offer;
   state.setRequest({ mode: "pending", place });
@@ -162,14 +161,14 @@ test("the person and the repeat outlast a lost race, but not a booking", () => {
     ["choice A2 14-16 other-desk", "bob", "FREQ=WEEKLY"],
   );
   book(state);
-  assert.deepEqual([state.whom, state.repeat], ["", ""]);
+  assert.deepEqual([state.whom, state.repeat], ["bob", ""]);
 });
 
-test("a booking that starts at once is her own and does not repeat", () => {
-  const state = open({ date: SUNDAY }, { whom: "bob" });
+test("a booking that starts at once does not repeat", () => {
+  const state = open({ date: SUNDAY });
   state.setRepeat("FREQ=WEEKLY");
   state.setHours(hours(15, 16), "start");
-  assert.deepEqual([state.offer.place.here, state.whom, state.repeat], [true, "", ""]);
+  assert.deepEqual([state.offer.place.here, state.repeat], [true, ""]);
 });
 
 test("a part of the screen cannot write the state's fields", () => {

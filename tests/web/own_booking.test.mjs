@@ -110,8 +110,11 @@ test("a deputy's own desk and limits do not concern the person for whom she book
   const state = open({ ...AFTERNOON, desk: "hq/A1" }, { own, limits: { max_minutes: 60 } });
   assert.equal(shown(state), "choice A1 14-16 refusal own-desk");
   state.setWhom("bob");
+  assert.equal(state.isFrozen, true);
+  const forBob = open(AFTERNOON);
+  state.setDay(forBob.day, forBob.bookings);
   assert.equal(shown(state), "choice A1 14-16");
-  assert.equal(state.offer.isRefused, false);
+  assert.deepEqual([state.offer.isRefused, state.isFrozen], [false, false]);
 });
 
 test("a cancellation replaces her booking by an offer", () => {

@@ -22,7 +22,7 @@ from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.statemachine.booking.decision import Violation
 from deskraft.statemachine.booking.hidden_seats import hiding_zone
-from deskraft.statemachine.booking.policies import closed_zones
+from deskraft.statemachine.booking.policies import closed_zones, whose_zones
 from deskraft.statemachine.limits import MAX_ROOM_CAPACITY
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
@@ -103,7 +103,8 @@ async def search(context: RequestContext, _: None) -> web.Response:
         if not criteria.has(state, space.id, room.seat_id):
             continue
         # An administrator's token without the role sees a hidden room, but gets a member's offers.
-        if hiding_zone(state, closed_zones(state, reader_id, space.id), space.id, room.seat_id):
+        zone_user_id = whose_zones(state, reader_id, purpose.user_id, space.id)
+        if hiding_zone(state, closed_zones(state, zone_user_id, space.id), space.id, room.seat_id):
             continue
         slots = -(-query.get("minutes", USUAL_MINUTES) // space.slot_minutes)
         spends_pass = pass_filter(state, space, start_cell, slots, purpose, now_ms)

@@ -9,7 +9,7 @@ from typing import Any, get_args
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.auth.rights import managed_booking
+from deskraft.api.auth.rights import acts_for_in, managed_booking
 from deskraft.api.core.json_encoding import encode, pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, local_date, window_of
 from deskraft.api.core.problems import ApiError, parameter_error
@@ -112,7 +112,12 @@ def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
     "List the spaces",
     {200: SpacesView},
     access="optional",
-    query=(SEATS_OF,),
+    query=(
+        SEATS_OF,
+        id_parameter(
+            "user_id", "Add this user's hidden zones and limits. Ignored unless I am the user's deputy."
+        ),
+    ),
     with_one_time_password=True,
     compressed=True,
 )
@@ -126,23 +131,27 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
         if rules.zones
     }
     seats_of = context.query.get("seats_of")
+    owner_id = context.query.get("user_id", "")
+    if owner_id not in state.accounts.represents.get(reader_id, ()):
+        owner_id = ""
     # Users with the same hidden zones see the same list, so they share a cache entry.
     cache_key = (
         "spaces",
         tuple(hidden.items()),
         seats_of and frozenset(state.spaces.by_id.keys() & seats_of),
     )
-    content = cache.get(cache_key, state.changes.of(SPACES), state.now_ms)
+    content = None if owner_id else cache.get(cache_key, state.changes.of(SPACES), state.now_ms)
     if content is None:
         index, from_ms, until_ms = state.index, state.now_ms, FOR_EVER
-        views, is_cacheable = [], True
+        views, is_cacheable = [], not owner_id
         async for space in paced_spaces(state):
             if is_retired(state, space.id):
                 continue
             # If the caller's groups changed while this task was suspended, the list no longer matches its cache key and must
             # not be cached for other users.
             is_cacheable &= hidden.get(space.id, frozenset()) == zones_hidden_from(state, reader_id, space.id)
-            view = space_view(space, state, reader_id, with_seats=seats_of is None or space.id in seats_of)
+            with_seats = seats_of is None or space.id in seats_of
+            view = space_view(space, state, reader_id, with_seats=with_seats, owner_id=owner_id)
             until_ms = min([until_ms, *(int(outage.ends_at.timestamp() * 1000) for outage in _outages(view))])
             views.append(pre_encoded(view))
         content = Content(encode(SpacesView(views, None)))
@@ -190,10 +199,14 @@ async def get_space(context: RequestContext, _: None) -> web.Response:
         IN_ZONE,
         FITTING,
         id_parameter(
-            "booking_id", "Give the limits for moving or extending this live booking, apart from passes."
+            "booking_id",
+            "Give the zones and limits for moving or extending this live booking, apart from passes.",
+        ),
+        id_parameter(
+            "user_id", "Show this user's bookings, zones and limits. For staff and the user's deputies."
         ),
     ),
-    problems=("not-found", "booking-not-found"),
+    problems=("not-found", "booking-not-found", "forbidden"),
     compressed=True,
 )
 async def availability(context: RequestContext, _: None) -> web.Response:
@@ -206,9 +219,11 @@ async def availability(context: RequestContext, _: None) -> web.Response:
     page = services.features[DayPages].page(state, space, context.query["date"], criteria)
     now_ms = services.replica.now_ms()
     moved = _moved_booking(state, space, reader, context.query.get("booking_id"))
-    return raw_json_response(
-        page.content(services.response_cache, state, space, reader_id, now_ms, moved), context.index
-    )
+    owner_id = context.query.get("user_id", reader_id)
+    if owner_id != reader_id and (reader is None or not acts_for_in(state, reader, owner_id, space.id)):
+        raise ApiError("forbidden", "This person does not let you book for them.")
+    content = page.content(services.response_cache, state, space, reader_id, owner_id, now_ms, moved)
+    return raw_json_response(content, context.index)
 
 
 def _moved_booking(state: State, space: Space, reader: User | None, booking_id: str | None) -> Booking | None:

@@ -60,45 +60,46 @@ def trial_place(state: State, space: Space, start_cell: int, slots: int) -> Book
 
 
 def limits_json(
-    kept: ResponseCache, state: State, space: Space, day: date, reader_id: str, now_ms: int
+    kept: ResponseCache, state: State, space: Space, day: date, actor_id: str, owner_id: str, now_ms: int
 ) -> bytes:
     """Return the JSON fields of `AvailabilityView` from `refusals` onward, each preceded by a comma.
 
-    Return empty bytes if no limit applies to the user. An empty `reader_id` is anonymous, and gets the field `new_member`.
+    Return empty bytes if no limit applies when the actor books for the owner. An empty `owner_id` is anonymous, and gets the field `new_member`.
     """
-    is_gone = state.departures.is_gone_on(reader_id, day.toordinal())
+    is_gone = state.departures.is_gone_on(owner_id, day.toordinal())
     if not (state.spaces.rules or state.accounts.own_limits or is_gone):
         return b""
-    policy = policies.policy_for(state, reader_id, space.id) or NO_POLICY
-    own_limits = state.accounts.own_limits.get(reader_id)
-    pays = is_required_somewhere(state, reader_id, space.id)
+    policy = policies.policy_for(state, owner_id, space.id) or NO_POLICY
+    own_limits = state.accounts.own_limits.get(owner_id)
+    pays = is_required_somewhere(state, owner_id, space.id)
     is_unlimited = (
         policy == NO_POLICY
         and own_limits is None
         and not state.spaces.exclusive
         and not pays
         and space.id not in state.spaces.rooms
-    ) or (reader_id and policies.is_administrator(state, reader_id))
+    ) or (owner_id and policies.is_administrator(state, owner_id))
     if is_unlimited and not is_gone:
         return b""
     cache_key = (
         policy,
         own_limits and own_limits.barred,
-        reader_id and policies.is_staff(state, reader_id, space.id),
+        actor_id and policies.is_staff(state, actor_id, space.id),
         state.version,
     )
     name = (
         "limits",
-        reader_id,
+        actor_id,
+        owner_id,
         space.id,
         day,
         cache_key,
-        pays and (state.passes.count, state.accounts.groups_of(reader_id)),
+        pays and (state.passes.count, state.accounts.groups_of(owner_id)),
     )
-    content = kept.get(name, max(state.changes.of(reader_id), state.changes.of(SPACES)), now_ms)
+    content = kept.get(name, max(state.changes.of(owner_id), state.changes.of(SPACES)), now_ms)
     if content is None:
-        fields = _made(state, space, day, reader_id, policy, now_ms)
-        if fields and not reader_id:
+        fields = _made(state, space, day, actor_id, owner_id, policy, now_ms)
+        if fields and not owner_id:
             fields = b',"new_member":{%b}' % fields.removeprefix(b",")
         content = Content(fields)
         until_ms = (now_ms // policies.MINUTE_MS + 1) * policies.MINUTE_MS
@@ -106,16 +107,20 @@ def limits_json(
     return content.body
 
 
-def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy, now_ms: int) -> bytes:
+def _made(
+    state: State, space: Space, day: date, actor_id: str, owner_id: str, policy: Policy, now_ms: int
+) -> bytes:
     start_cell, count = window_of(space, day, state.spaces.rules.get(space.id))
     if not count:
         return b""
     context, zone = ApplyContext(0, now_ms), zone_of(space.timezone)
     first_slot = trial_place(state, space, start_cell, 1)
     payer = payer_for(
-        state, context, reader_id, reader_id, _cheapest_slot(state, reader_id, first_slot, count, now_ms)
+        state, context, actor_id, owner_id, _cheapest_slot(state, owner_id, first_slot, count, now_ms)
     )
-    shown = [seat.id for seat in seats_shown(state, space, reader_id)] if payer else []
+    is_exempt = actor_id != "" and policies.is_administrator(state, actor_id)
+    zone_user_id = policies.whose_zones(state, actor_id, owner_id, space.id)
+    shown = [seat.id for seat in seats_shown(state, space, zone_user_id)] if payer else []
     unpaid = [seat_id for seat_id in shown if payer and payer.check_seat(seat_id)]
     desks_first = sorted(shown, key=lambda seat_id: state.spaces.is_room(space.id, seat_id))
     no_pass = payer.check_all_seats(desks_first) if payer else None
@@ -125,22 +130,23 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
         return trial_place(state, space, start_cell + first * space.slot_cells, slots)
 
     def decide(first: int, slots: int) -> decision.Violation | None:
-        request = decision.Request(reader_id, place(first, slots), begun=True, any_seat=True)
+        request = decision.Request(actor_id, place(first, slots), owner_id, begun=True, any_seat=True)
         return decision.decide(state, context, request) or no_pass
 
     def decide_room(first: int, slots: int) -> decision.Violation | None:
         """Check only the user's limits for rooms. The full `decide` would also apply the gap of this particular room."""
         if (start_cell + (first + 1) * space.slot_cells) * CELL_MS <= now_ms:
             return "past", None
-        if state.departures.is_gone_on(reader_id, day.toordinal()):
+        if state.departures.is_gone_on(owner_id, day.toordinal()):
             return decide(first, slots)
         want = replace(place(first, slots), seat_id=room_id)
-        return personal_limits.check_limits(state, context, reader_id, reader_id, want, None, ())
+        if is_exempt:
+            return None
+        return personal_limits.check_limits(state, context, actor_id, owner_id, want, None, ())
 
     def members(prefix: bytes, seat_id: str, policy: Policy, decide: _Decide) -> bytes:
-        minutes = personal_limits.most_minutes(
-            state, context, reader_id, replace(first_slot, seat_id=seat_id)
-        )
+        want = replace(first_slot, seat_id=seat_id)
+        minutes = None if is_exempt else personal_limits.most_minutes(state, context, owner_id, want)
         longest = count if minutes is None else minutes // space.slot_minutes
         # If a run of slots is allowed, so is each slot in it. The exception is the booking horizon, which checks only a run's
         # start, so a day that crosses the horizon is checked slot by slot.

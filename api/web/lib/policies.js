@@ -18,10 +18,11 @@ export function inheritedPolicy(space, who) {
   return Object.assign({}, space.policy, ...ofGroups.reverse());
 }
 
-/** Return a user's policy for a space's desks: the personal limits over the inherited ones. */
+/** Return a user's policy for a space's desks: the personal limits over the inherited ones, or those of the represented person. */
 export const deskPolicy = (space, who) => ({
   ...inheritedPolicy(space, who),
   ...ownFields(who?.own_policies?.find((own) => own.space_id === space.id)?.policy),
+  ...(who?.isActing && space.represented_policy),
 });
 
 /**

@@ -24,11 +24,15 @@ export const spinner = () => el("span", { class: "spinner", "aria-hidden": "true
  * @param {{
  *   kind?: string,
  *   isLasting?: boolean,
+ *   isPostscript?: boolean,
  *   undo?: (() => unknown) | null,
  *   actions?: { text: string, act: () => unknown }[],
  * }} options
  */
-export function toast(text, { kind = "ok", isLasting = false, undo = null, actions = [] } = {}) {
+export function toast(
+  text,
+  { kind = "ok", isLasting = false, isPostscript = false, undo = null, actions = [] } = {},
+) {
   const all = [...(undo ? [{ text: translate("ui.undo"), act: undo }] : []), ...actions];
   const isWarning = kind === "bad" || kind === "warn";
   const box = el(
@@ -69,8 +73,9 @@ export function toast(text, { kind = "ok", isLasting = false, undo = null, actio
   if (isWarning)
     // Remove an earlier toast with the same text.
     for (const each of [...toasts.children]) if (each.querySelector("p").textContent === text) each.remove();
-  // Remove earlier success toasts that have no actions, because two toasts cover half of a phone's screen.
-  for (const each of [...toasts.querySelectorAll(".toast.ok")])
+  // Remove earlier success toasts that have no actions, because two toasts cover half of a phone's screen. A postscript
+  // adds to the result that they report.
+  for (const each of isPostscript ? [] : [...toasts.querySelectorAll(".toast.ok")])
     if (!each.querySelector("button:not(.only)")) each.remove();
   for (const working of findAll(document, ".toast[data-working]")) working.remove();
   toasts.append(box);

@@ -81,9 +81,12 @@ def history_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
 
 def is_checked_in(tables: Tables, booking: Booking) -> bool:
     """Return whether the booking has a check-in for its current start time, or on an earlier seat of its stay."""
+    entries = tables.bookings.history_of(booking)
+    if not entries:
+        return False
     start, began = booking.start_cell, tables.bookings.stay_start(booking)
     undone = False  # True while skipping the history steps of a declined change.
-    for history_entry in reversed(tables.bookings.history_of(booking)):
+    for history_entry in reversed(entries):
         if began <= history_entry.start_cell < start:
             start = history_entry.start_cell
         if history_entry.start_cell != start:

@@ -76,6 +76,7 @@ TABLE = [
     Row("POST /cancel", MANAGERS, {"booking_id": "{meeting}"}),
     Row("POST /api/v1/bookings/{cancelled}/restore", MANAGERS, {}),
     Row("PUT /api/v1/bookings/{meeting}/attendees", MANAGERS, {"attendees": []}),
+    Row("PATCH /api/v1/bookings/{meeting}/attendees", MANAGERS, {"remove_attendees": [VERA]}),
     Row("POST /api/v1/bookings/{meeting}/attendees/decline", {ATTENDEE}, {}),
     Row("POST /api/v1/bookings/{running}/checkin", MANAGERS | {ATTENDEE}, {}),
     Row("POST /api/v1/bookings/{running}/end", MANAGERS, {}),
@@ -118,6 +119,9 @@ TABLE = [
     only(MANAGERS, "POST /api/v1/series/preview", WEEKLY),
     only(MANAGERS, "POST /api/v1/waitlist", place("A1", "12-03", 11) | FOR_ALICE),
     # What Alice could book, or move her booking to.
+    only(MANAGERS, "GET /api/v1/spaces/hq/availability?date=2026-12-01&user_id={alice}"),
+    # Only a deputy gets more than without `user_id`; see test_availability_for_others.py.
+    Row("GET /api/v1/spaces?user_id={alice}", EVERYBODY),
     only(MANAGERS, f"GET /api/v1/suggestions?{AT_NOON}&user_id={{alice}}"),
     only(MANAGERS, f"GET /api/v1/rooms?{AT_NOON}&user_id={{alice}}"),
     only(MANAGERS, f"GET {COST}&user_id={{alice}}"),
@@ -173,7 +177,7 @@ HIDDEN_SEAT_TABLE = {
 # These parts of a path name something public, a node, or a secret that is itself the permission.
 NOBODYS = {"space_id", "seat_id", "provider", "id", "index", "link", "key", "secret"}
 # These requests name an invitee, or a date of the series in their path.
-NOT_AN_OWNER = {"attendees", "from_booking_id"}
+NOT_AN_OWNER = {"attendees", "add_attendees", "remove_attendees", "from_booking_id"}
 
 
 @pytest.fixture

@@ -13,12 +13,20 @@ from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, set_clock
 from tests.browser.pages import goto_as, row_action
+from tests.browser.support.coworking import furnish
 
 NOW = f"{MONDAY}T10:20:00+03:00"
 
 
-async def open_busy_desk(node: Node, open_page: OpenPage, route: str = "desk", **options: Any) -> Page:
-    """Open `route` as a clerk on Monday at 10:20. Alice and Bob have bookings from 10:00, and Carol from 14:00."""
+async def open_busy_desk(
+    node: Node, open_page: OpenPage, route: str = "desk", *, is_tidy: bool = False, **options: Any
+) -> Page:
+    """Open `route` as a clerk on Monday at 10:20. Alice and Bob have bookings from 10:00, and Carol from 14:00.
+
+    The space is the realistic one, unless a test that counts the rows asks for `is_tidy`.
+    """
+    if not is_tidy:
+        await furnish(node)
     await create_clerk(node)
     for login, seat, hour, slots in (("alice", "A1", 10, 2), ("bob", "A2", 10, 1), ("carol", "A3", 14, 1)):
         await booked(node, await node.user(login), seat, MONDAY, hour, slots)

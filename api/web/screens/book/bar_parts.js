@@ -71,9 +71,9 @@ function noteText(note, { member, state }) {
     case "refusal":
       return reasonOf(note.refusal);
     case "elsewhere":
-      return elsewhereText(note.booking);
+      return elsewhereText(note.booking, member?.actingName);
     case "own-desk":
-      return ownDeskText(day, note.own, note.isSecond);
+      return ownDeskText(day, note.own, note.isSecond, member?.actingName);
     case "other-desk": {
       const reason = note.isLost
         ? translate("book.taken", { seat: seatName(space.id, note.wantedId) })

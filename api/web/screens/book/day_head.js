@@ -1,9 +1,10 @@
 // The top of Book and Rooms: the space's address and opening hours, and the date picker.
 
+import { booker } from "../../lib/acting.js";
 import { DatePicker, dayInWords, monthOf, weekdayOf } from "../../lib/date_picker.js";
 import { el, fill, inSteps, withTimes } from "../../lib/dom.js";
 import { deskPolicy } from "../../lib/policies.js";
-import { isAdmin, user } from "../../lib/session.js";
+import { isAdmin } from "../../lib/session.js";
 import { browserTimeFormat, daysAfter, today } from "../../lib/time.js";
 import { hoursOn } from "./day.js";
 import { aboutSpace } from "./sentences.js";
@@ -36,7 +37,7 @@ export class DayHead {
   }
 
   /** Show a date. The dates on offer end at the horizon of `policy`, which does not bind administrators. */
-  draw(space, date, policy = deskPolicy(space, user())) {
+  draw(space, date, policy = deskPolicy(space, booker())) {
     fill(this.about, withTimes(aboutSpace(space, date)));
     this.title.textContent = dayInWords(date);
     const first = today(space.timezone);

@@ -5,6 +5,7 @@
 // reverts to an older state.
 
 import { isConnected, onConnection } from "../../lib/api.js";
+import { memberParts } from "../../lib/bundles.js";
 import { clusterNow, onClock } from "../../lib/clock.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { Listeners } from "../../lib/listeners.js";
@@ -76,7 +77,7 @@ export class DayFeed {
   /** Fetch the chosen day and the user's bookings, and hand them to the state. */
   async load() {
     const { space, stage, state } = this;
-    const { date } = state;
+    const { date, whom } = state;
     /** @type {any[]} */
     const missed = [];
     this.missed = missed;
@@ -88,17 +89,23 @@ export class DayFeed {
     let own;
     try {
       [answer, own] = await Promise.all([
-        readSlots(space, date),
+        readSlots(space, date, { whom }),
         user()
-          ? mine(space.id, daysAfter(date, -LONGEST_DAYS), daysAfter(date, 1))
+          ? mine(space.id, daysAfter(date, -LONGEST_DAYS), daysAfter(date, 1), whom)
           : { bookings: [], waiting: [] },
       ]);
       this.failed = false;
       day = new Day(space, answer.body, answer.index);
-      if (answer.body.running) day.openRunningSlot(answer.body.running, own.bookings);
+      // Only the person at the desk can take the slot in progress.
+      if (answer.body.running && !whom) day.openRunningSlot(answer.body.running, own.bookings);
       if (!state.day) await stage.prepare(day);
     } catch (problem) {
       if (this.missed !== missed) return;
+      if (whom && problem.code === "forbidden") {
+        memberParts.stopActing();
+        state.setWhom("");
+        return;
+      }
       this.failed = true;
       if (isShown && !state.isClosed) setShownData(this, this.readAt, true);
       this.reload(RETRY_MS * (1 + Math.random()));
@@ -107,7 +114,7 @@ export class DayFeed {
       if (this.missed === missed) stage.setBusy(false);
     }
     // A newer fetch has superseded this one, or the screen has closed.
-    if (this.missed !== missed || state.isClosed) return;
+    if (this.missed !== missed || state.isClosed || whom !== state.whom) return;
     this.missed = null;
     this.readAt = clusterNow();
     setShownData(this, this.readAt);
@@ -150,7 +157,8 @@ export class DayFeed {
       return;
     }
     const { type, data } = event;
-    const me = user()?.id;
+    const { whom } = this.state;
+    const me = whom || user()?.id;
     const isOwn = me && data.user_id === me;
     if (Number(event.id.split(".")[0]) <= this.state.day.index) return;
     if (/^deskraft\.(space|assignment|seat\.(?!state))/.test(type)) {
@@ -164,6 +172,8 @@ export class DayFeed {
     const places = placesOf(event, me).filter((place) => this.shows(place));
     this.apply(places, isOwn ? bookingChangeOf(event) : {});
     if (places.length) this.#seatEvents.call();
+    // A deputy's events do not say which changes are the represented person's.
+    if (places.length && whom) this.reloadSpread();
   }
 
   /** Return whether a seat and time can affect the displayed day. A room's gap reaches beyond its booking. */
@@ -178,13 +188,15 @@ export class DayFeed {
   }
 
   reloadSpace() {
-    this.reloadSpread("space", async () => {
-      const all = await spaces([this.space.id]);
-      const space = all.find(({ id }) => id === this.space.id);
-      if (!space) return; // The space is gone, and app.js shows the screen anew.
-      this.space = space;
-      await this.load();
-    });
+    this.reloadSpread("space", () => this.loadWithSpace());
+  }
+
+  async loadWithSpace() {
+    const all = await spaces([this.space.id]);
+    const space = all.find(({ id }) => id === this.space.id);
+    if (!space) return; // The space is gone, and app.js shows the screen anew.
+    this.space = space;
+    await this.load();
   }
 
   /** Report a committed change to the state, and read the day again if the state cannot compute the result. */
@@ -194,7 +206,7 @@ export class DayFeed {
 
   /** Report a booking that was just made on this screen, for the user or for someone else. A move frees `before`. */
   add(booking, before) {
-    const isOwn = booking.user_id === user()?.id;
+    const isOwn = booking.user_id === (this.state.whom || user()?.id);
     const freed = before ? [{ ...before, state: "free" }] : [];
     this.apply([...freed, { ...booking, state: isOwn ? "mine" : "taken" }], isOwn ? { own: booking } : {});
   }

@@ -9,20 +9,22 @@ const MAX_ASKED = 4; // The most other spaces that are searched for a desk.
 const MAX_OFFERS = 2; // The most other spaces to offer.
 
 /** Fetch a space's free desks for the selected hours. They are optional, so an error yields an empty list. */
-export function suggestions({ space: here, time }, having, space, near = "") {
+export function suggestions({ space: here, time, whom }, having, space, near = "") {
   const slots = (time.slots * here.slot_minutes) / space.slot_minutes;
-  return requests.best({ ...time, slots }, having, { space_id: space.id, near }).catch(() => []);
+  return requests
+    .best({ ...time, slots }, having, { space_id: space.id, near, user_id: whom })
+    .catch(() => []);
 }
 
 /** Fetch the other spaces in which the user can book a desk for exactly the selected hours. */
-export async function otherSpaces({ space: here, time }, having) {
+export async function otherSpaces({ space: here, time, whom }, having) {
   const candidates = (await spaces([]))
     .filter((space) => space.id !== here.id && space.timezone === here.timezone)
     .filter((space) => hoursOn(space, dateOf(time.starts_at)))
     .filter((space) => (time.slots * here.slot_minutes) % space.slot_minutes === 0)
     .slice(0, MAX_ASKED);
   const desks = await Promise.all(
-    candidates.map((space) => suggestions({ space: here, time }, having, space)),
+    candidates.map((space) => suggestions({ space: here, time, whom }, having, space)),
   );
   return candidates.filter((_, at) => desks[at].length).slice(0, MAX_OFFERS);
 }

@@ -42,7 +42,6 @@ let lastPick = { userId: "", desk: "" };
 
 onDeparture(() => {
   openChoice = null;
-  note("book", { ...route().parameters, for: null });
 });
 
 /** Resolve with the result of `read`, showing the error and retrying until the cluster responds. */
@@ -69,12 +68,11 @@ function firstChoice(parameters) {
 }
 
 /** Put the user's choice into the address. A visitor who has chosen nothing gets the usual space at log-in. */
-function keepChoice({ choice, isBooked, space }, member) {
+function keepChoice({ choice, isBooked, space }) {
   const isSpaceChosen = choice.date || route().parameters.space;
   note("book", {
     space: isSpaceChosen ? space.id : null,
     ...choice.parameters,
-    for: member?.week.whom || null,
   });
   openChoice = isBooked ? null : choice;
   if (user()) lastPick = { userId: user().id, desk: choice.desk };
@@ -97,15 +95,16 @@ async function mount(container, state, head, member) {
   container.classList.add("book");
   container.append(node);
   head.draw(state.space, state.date);
-  keepChoice(state, member);
+  keepChoice(state);
 
   state.onChange((change) => {
-    if (isTap(change)) keepChoice(state, member);
+    if (isTap(change)) keepChoice(state);
     if (change.cause === "date" || change.cause === "day") head.draw(state.space, state.date);
     node.classList.toggle("ticketed", state.offer.mode === "done");
     bar.draw(change);
     stage.draw(change);
     if (change.cause === "date") busy(null, () => feed.load());
+    if (change.cause === "person") busy(null, () => feed.loadWithSpace());
   });
   let unfolding;
   feed.onLoad((isFirst) => {
@@ -128,7 +127,7 @@ async function show(container, parameters) {
   }
   const choice = firstChoice(parameters);
   if (user()) await retrying(container, loadMemberParts);
-  const member = user() && container.isConnected ? await memberParts.Member.load(parameters.for) : null;
+  const member = user() && container.isConnected ? await retrying(container, memberParts.Member.load) : null;
   if (!container.isConnected) return member?.stop; // The user has navigated to another screen in the meantime.
   const space = await retrying(container, currentSpace);
   const head = new DayHead((date) => state.visit(date));

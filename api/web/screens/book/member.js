@@ -1,14 +1,17 @@
 // The booking screen's features for logged-in users.
 
+import { actFor, actingFor } from "../../lib/acting.js";
 import { el, icon } from "../../lib/dom.js";
 import { followOwn, onHiding } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
+import { nameOf } from "../../lib/session.js";
 import { chosenSpaceId, setUsualSpace } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
 import { balanceLine } from "../passes/balance.js";
 import { Week } from "../week/index.js";
+import { actingLine, checkActing } from "./acting_line.js";
 import { Company } from "./company.js";
 import { suggestions } from "./finder.js";
 import { whatOf } from "./labels.js";
@@ -21,11 +24,13 @@ export class Member {
   /** @type {Company | null} */
   company = null;
 
-  /** Read the member's week, which also names the usual space, desk and hours. `whom` is a represented user's id. */
-  static async load(whom = "") {
+  /** Read the member's week, which also names the usual space, desk and hours. */
+  static async load() {
+    const reading = Preferences.read();
+    if (actingFor()) checkActing((await reading).represents);
     const spaceId = chosenSpaceId() ?? "";
-    const week = new Week(spaceId, whom);
-    const [preferences] = await Promise.all([Preferences.read().catch(() => null), week.live.load()]);
+    const week = new Week(spaceId, actingFor());
+    const [preferences] = await Promise.all([reading.catch(() => null), week.live.load()]);
     if (!spaceId && week.data) setUsualSpace(week.data.space_id);
     return new Member(week, preferences);
   }
@@ -43,7 +48,10 @@ export class Member {
   /** @returns {import("./offer.js").Habits} */
   habitsOn(date) {
     const { data, isWanted } = this.week;
-    const desks = { favourites: this.preferences?.favourites, usualSeatId: data?.usual_seat_id };
+    const desks = {
+      favourites: actingFor() ? [] : this.preferences?.favourites,
+      usualSeatId: data?.usual_seat_id,
+    };
     if (!isWanted || !data) return desks;
     const { offer, time } = data.days.find((day) => day.date === date) ?? {};
     return {
@@ -58,25 +66,36 @@ export class Member {
     return this.preferences?.forOther(id);
   }
 
-  /** Let a deputy switch to the week of a represented person. */
+  /** The name of the represented person, or "" if the user books for themselves. */
+  get actingName() {
+    const person = this.preferences?.represents.find(({ id }) => id === actingFor());
+    return person ? nameOf(person) : "";
+  }
+
+  /** Let a deputy switch to a represented person, and keep the week and this tab on the chosen person. */
   offerOtherWeeks(state) {
     const { preferences, week } = this;
     const forWhom = preferences?.forWhom(week.whom);
     if (!forWhom) return;
     forWhom.ariaLabel = translate("week.whose");
-    forWhom.addEventListener("change", async () => {
-      state.setWhom(forWhom.value);
-      await week.show(week.spaceId, forWhom.value);
-      state.represent(week.whom); // The desk on offer now follows that person's habits.
+    forWhom.addEventListener("change", () => state.setWhom(forWhom.value));
+    state.onChange(({ cause }) => {
+      if (cause !== "person") return;
+      actFor(state.whom);
+      forWhom.value = state.whom;
+      week.show(week.spaceId, state.whom);
     });
     week.choices.append(forWhom);
   }
 
-  /** Build the line that says what is left of the member's passes, for `date` if there is one. */
-  balance(space, date = "") {
-    const line = balanceLine(space, date);
+  /** Build the line that says what is left of the member's passes, for `date` if there is one. While a deputy books for somebody, a line with that person's name takes its place. */
+  balance(state, date = "") {
+    const line = balanceLine(state.space, date);
     this.stops.push(line.stop);
-    return line;
+    if (!this.preferences?.represents.length) return { ...line, nodes: [line.node] };
+    const acting = actingLine(this.preferences.represents, () => state.setWhom(""));
+    state.onChange(({ cause }) => cause === "person" && acting.draw());
+    return { ...line, nodes: [acting.node, line.node] };
   }
 
   onWidth(listener) {
@@ -88,7 +107,7 @@ export class Member {
   showWeekAlone(container, state) {
     const { week } = this;
     if (WIDE.matches || !week.isWanted) return false;
-    container.append(this.balance(state.space).node, week.node);
+    container.append(...this.balance(state).nodes, week.node);
     this.onWidth(() => go("book", { space: week.spaceId, date: state.date }));
     return true;
   }
@@ -96,8 +115,8 @@ export class Member {
   /** Add the week, the balance and the colleagues to the day, follow a ticket, and announce promotions from the waitlist. */
   attach({ state, node, head, feed, stage, bar }) {
     this.showWeekBeside(state, node, head);
-    const balance = this.balance(state.space, state.date);
-    node.prepend(balance.node);
+    const balance = this.balance(state, state.date);
+    node.prepend(...balance.nodes);
     state.onChange(() => balance.setDate(state.date));
     this.showCompany(state, feed, stage, bar);
     feed.onLoad(() => busy(null, () => followTicket(state, this)));

@@ -4,6 +4,7 @@
 import { previewSeries } from "../mine/series.js";
 import { awaitOutcome, resumeUnanswered, sendBooking, unanswered } from "../outcome/index.js";
 import { bookRoom } from "../rooms/booking.js";
+import { stopActing } from "./acting_line.js";
 import { Member } from "./member.js";
 import { joinWaitlist, moveOffer, ownView } from "./own_booking.js";
 import { seriesView, showRefusal, showResponse } from "./results.js";
@@ -22,6 +23,7 @@ export default {
   seriesView,
   showRefusal,
   showResponse,
+  stopActing,
   ticketView,
   unanswered,
 };

@@ -25,9 +25,8 @@ import { bestDesk, hasFeaturesOf } from "./best_desk.js";
  * @property {Readonly<import("./choice.js").Choice>} choice
  * @property {Hours} hours the slots that stand for the user's choice on this day
  * @property {number[]} deskRows the desks that match the filters
- * @property {Booking[]} bookings the user's live bookings in all spaces
+ * @property {Booking[]} bookings the live bookings in all spaces of the user, or of the represented person
  * @property {Habits} habits
- * @property {string} whom the ID of the represented person, or "" for the user's own booking
  * @property {string} offeredId the desk that was offered last, which stays on offer while it is free
  * @property {string} lostId the offered desk that another user has taken since the last tap, or ""
  * @property {number} now the cluster's time in epoch milliseconds
@@ -70,7 +69,7 @@ const forbidsSecondDesk = (refusal, ownDesks) =>
  * @returns {DeskOffer | FullOffer | OwnOffer}
  */
 export function offerFor(situation) {
-  const { choice, day, deskRows, hours, offeredId, whom } = situation;
+  const { choice, day, deskRows, hours, offeredId } = situation;
   const pickedId = choice.seatIn(day.space);
   const pickedRow = deskRows.find((row) => day.rows[row].seat.id === pickedId);
   const ownDesks = ownDesksOf(situation);
@@ -82,8 +81,7 @@ export function offerFor(situation) {
 
   const keepsDesk = pickedRow !== undefined && day.isVacant(pickedRow, hours.first, hours.last);
   const row = keepsDesk ? pickedRow : bestRow(situation, [pickedId, offeredId]);
-  // The day's limits are the user's, and say nothing about a represented person.
-  const refusal = whom ? null : day.refusal(hours.first, hours.last, row);
+  const refusal = day.refusal(hours.first, hours.last, row);
   const notes = [...timeNotes(situation), ...deskNotes(situation, row), ...limitNotes(situation, refusal)];
   for (const own of ownDesks) notes.push({ kind: "own-desk", own, isSecond: row !== undefined && !refusal });
   const move = moveOf(situation, ownDesks, row, keepsDesk);
@@ -116,11 +114,10 @@ export function ownSeats(day, bookings, { first, last }) {
 }
 
 /**
- * Return the desks at which the user sits during the chosen hours, unless the booking is for another person.
- * @param {Pick<Situation, "bookings" | "day" | "hours"> & { whom?: string }} situation
+ * Return the desks at which the user sits during the chosen hours.
+ * @param {Pick<Situation, "bookings" | "day" | "hours">} situation
  */
-export function ownDesksOf({ bookings, day, hours, whom }) {
-  if (whom) return [];
+export function ownDesksOf({ bookings, day, hours }) {
   return ownSeats(day, bookings, hours).filter(({ row, booking }) => isDesk(day, row) && !booking?.guest);
 }
 
@@ -186,12 +183,12 @@ function deskNotes(situation, offeredRow) {
  * @type {(situation: Situation, refusal: object | null) => Note[]}
  */
 function limitNotes(situation, refusal) {
-  const { bookings, day, hours, whom } = situation;
+  const { bookings, day, hours } = situation;
   if (forbidsSecondDesk(refusal, ownDesksOf(situation))) return [{ kind: "one-desk" }];
   if (refusal) return [{ kind: "refusal", refusal }];
   const time = day.place(0, hours.first, hours.last);
   const booking = bookings.find((own) => own.space_id !== day.space.id && overlaps(own, time));
-  return booking && !whom ? [{ kind: "elsewhere", booking }] : [];
+  return booking ? [{ kind: "elsewhere", booking }] : [];
 }
 
 /**

@@ -40,10 +40,12 @@ export function deskView(offer, context) {
   const again = hasOptions ? repeatChoice(space, dateOf(place.starts_at), state.repeat) : null;
   if (again) again.button.disabled = isRefused;
   const submit = () => (again?.isValid() ?? true) && actions.confirm(place);
-  const confirm = button(translate(confirmKey(place)), submit, "main", { disabled: isRefused });
+  const confirm = button(translate(confirmKey(place)), submit, "main", {
+    disabled: isRefused || state.isFrozen,
+  });
 
   const onCost = (price) => {
-    confirm.disabled = price?.affordable === false;
+    confirm.disabled = price?.affordable === false || state.isFrozen;
   };
   const cost = isRefused ? null : costLine(space.id, { onCost });
   const { seat_id, starts_at, slots } = place;
@@ -90,7 +92,7 @@ const warnings = ({ notes }, place, context) =>
  * @param {Context} context
  */
 function ownerChoice({ member, state }) {
-  const select = member?.preferences?.forWhom(state.whomLater);
+  const select = member?.preferences?.forWhom(state.whom);
   select?.addEventListener("change", () => state.setWhom(select.value));
   return select;
 }
@@ -125,7 +127,7 @@ export function fullView(offer, context) {
     button(hoursName(day.slots[hours.first].starts_at, day.slots[hours.last].ends_at), () =>
       state.choose(hours),
     );
-  const waits = (offer.waits ?? []).filter((entry) => entry.user_id === (state.whomLater || user()?.id));
+  const waits = (offer.waits ?? []).filter((entry) => entry.user_id === (state.whom || user()?.id));
   const waitTexts = waits.map((entry) => translate("book.waits-for", { what: whatOf(state, entry, true) }));
   const nodes = [
     heading,
@@ -144,13 +146,13 @@ export function fullView(offer, context) {
  * Build the row of the other spaces that have a desk at the chosen hours, which fills once they have been read.
  * @param {Context} context
  */
-function spaceButtons({ member, stage, state }) {
+function spaceButtons({ stage, state }) {
   const { choice, time } = state;
   choice.setPlace(time);
   const hours = ` · ${hoursName(time.starts_at, time.ends_at)}`;
   const spaceButton = ({ id, name }) =>
     button([name, el("span", { class: "unseen", text: hours })], () =>
-      go("book", { ...choice.parameters, space: id, for: member?.week.whom || null }),
+      go("book", { ...choice.parameters, space: id }),
     );
   const row = el("div", { class: "book-options" });
   busy(null, async () => {

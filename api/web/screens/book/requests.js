@@ -41,13 +41,13 @@ export async function best({ starts_at: from, slots, here }, having, scope) {
 }
 
 /**
- * Fetch the user's bookings in all spaces between two dates, and their waitlist entries in one. Return {bookings,
+ * Fetch the bookings of the user, or of the represented person `whom`, in all spaces between two dates, and their waitlist entries in one. Return {bookings,
  * waiting}: the live bookings and the entries not yet promoted.
  */
-export async function mine(spaceId, from, to) {
+export async function mine(spaceId, from, to, whom) {
   const [bookings, lines] = await Promise.all([
-    api.get("/api/v1/bookings", { from, to, limit: MAX_PAGE, role: "owner" }),
-    api.get("/api/v1/waitlist"),
+    api.get("/api/v1/bookings", { from, to, limit: MAX_PAGE, role: "owner", user_id: whom }),
+    api.get("/api/v1/waitlist", { user_id: whom }),
   ]);
   return {
     bookings: bookings.items.filter(isLive),

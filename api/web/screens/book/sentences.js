@@ -24,8 +24,7 @@ export const reasonOf = (refusal) =>
 /** Return why these cells of a day cannot be booked, or "". `isOwn` means that the user's own limits apply. */
 export function obstacleText(day, { row, first, last }, isOwn = true) {
   if (day.has(row, first, last, "mine")) return translate("book.overlaps-own");
-  if (!day.isVacant(row, first, last))
-    return translate("book.is-taken", { seat: seatName(day.space.id, day.rows[row].seat.id) });
+  if (!day.isVacant(row, first, last)) return unavailableText(day, day.rows[row].seat.id, { first, last });
   const refusal = isOwn && day.refusal(first, last, row);
   return refusal ? reasonOf(refusal) : "";
 }
@@ -38,14 +37,16 @@ export function summaryOf(place) {
   return [seat, whenOf(space, place, true), hours, space.name].filter(Boolean).join(" · ");
 }
 
-/** Name a desk that the user has on this day. `isSecond` adds that the user is about to book another beside it. */
-export function ownDeskText(day, own, isSecond) {
+/** Name a desk that the user has on this day. `isSecond` adds that the user is about to book another beside it. `name` is the represented person, if any. */
+export function ownDeskText(day, own, isSecond, name = "") {
   const what = placeOf(day.space, day.date, own.booking ?? day.place(own.row, own.first, own.last), true);
+  if (name) return translate(isSecond ? "book.second-desk-of" : "book.besides-of", { name, what });
   return translate(isSecond ? "book.second-desk" : "book.besides", { what });
 }
 
-/** Say that the user has this booking in another space. */
-export const elsewhereText = (booking) => translate("book.elsewhere", { space: spaceName(booking.space_id) });
+/** Say that the user, or the represented person `name`, has this booking in another space. */
+export const elsewhereText = (booking, name = "") =>
+  translate(name ? "book.elsewhere-of" : "book.elsewhere", { name, space: spaceName(booking.space_id) });
 
 /** Say that these slots are not the hours of the user's choice, or return "" if they are. */
 export const otherHoursText = (choice, day, hours) =>
@@ -58,7 +59,8 @@ export function unavailableText(day, seatId, { first, last }) {
   const row = day.rowOf.get(seatId);
   const seat = seatName(day.space.id, seatId);
   const state = row === undefined ? "closed" : day.over(row, first, last);
-  if (state === "closed") return translate("book.is-closed", { seat });
+  const isOut = state === "closed" || day.isOut(row, day.place(row, first, last));
+  if (isOut) return translate("book.is-closed", { seat });
   if (state === "reserved") {
     const groups = day.whose(row)?.groups.map((group) => group.name);
     return translate("book.is-reserved", { seat, groups: groups?.join(", ") });

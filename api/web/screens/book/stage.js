@@ -290,13 +290,13 @@ export class Stage {
 
   /** Update the time control, the selection highlight, the count of free desks and the floor plan. */
   update() {
-    const { cells, day, deskRows: desks, hours, matchingRows, whomLater } = this.state;
+    const { cells, day, deskRows: desks, hours, matchingRows } = this.state;
     if (!hours) return;
     const freeDesks = (first, last) => desks.filter((row) => day.isVacant(row, first, last));
     this.time.draw({
       day,
       hours,
-      ...(whomLater ? {} : day.limits()),
+      ...day.limits(),
       countFree: (first, last) => freeDesks(first, last).length,
     });
     this.view.select(cells, hours);

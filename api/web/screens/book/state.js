@@ -21,7 +21,7 @@ import { bestRow, isDesk, offerFor, openingHours, ownSeats } from "./offer.js";
  * @typedef {NoOffer | DeskOffer | FullOffer | OwnOffer | OpenRequest | Ticket | SeriesResult} Offer
  *
  * @typedef {object} Change
- * @property {"date" | "hours" | "filter" | "tap" | "dismissal" | "own" | "request" | "day" | "read" | "event"} cause
+ * @property {"date" | "person" | "hours" | "filter" | "tap" | "dismissal" | "own" | "request" | "day" | "read" | "event"} cause
  *   "own" is a tap on the user's seat, "day" a day that replaces the displayed one, and "read" the same day read again
  * @property {number[][]} cells the changed cells, as [row, column]
  * @property {boolean} isSurprise whether the offer has been replaced without a tap
@@ -45,7 +45,7 @@ export class BookState {
   #date;
   #choice;
   #whom;
-  #usualWhom;
+  #dayWhom; // The person for whom the day was read.
   #repeat = "";
   #pickedSlots = 1;
   #tapCount = 0;
@@ -84,7 +84,7 @@ export class BookState {
     this.#date = date;
     this.#choice = choice.copy();
     this.#whom = whom;
-    this.#usualWhom = whom;
+    this.#dayWhom = whom;
     this.#sources = sources;
   }
 
@@ -131,13 +131,8 @@ export class BookState {
     return this.#offer;
   }
 
-  /** The ID of the represented person, or "" for none. A booking that starts at once is always the user's own. */
+  /** The ID of the represented person, or "" for none. The day's limits and the bookings are that person's. */
   get whom() {
-    return this.#startsNow() ? "" : this.#whom;
-  }
-
-  /** The ID of the person for whom the user would join the waitlist, which never starts at once. */
-  get whomLater() {
     return this.#whom;
   }
 
@@ -195,9 +190,9 @@ export class BookState {
     return { ...this.day.place(0, this.hours.first, this.hours.last), seat_id: null };
   }
 
-  /** Whether taps are ignored, because a request has no answer yet or another day is loading. */
+  /** Whether taps are ignored, because a request has no answer yet or the day is loading for another date or person. */
   get isFrozen() {
-    return this.#request !== null || this.#day?.date !== this.#date;
+    return this.#request !== null || this.#day?.date !== this.#date || this.#dayWhom !== this.#whom;
   }
 
   /**
@@ -323,22 +318,12 @@ export class BookState {
   }
 
   /**
-   * Make the next booking for this person, or with "" for the user.
+   * Make the next bookings for this person, or with "" for the user.
    * @param {string} whom
    */
   setWhom(whom) {
     this.#whom = whom;
-    this.#tapped();
-  }
-
-  /**
-   * Make all bookings for the person whose week is shown.
-   * @param {string} whom
-   */
-  represent(whom) {
-    this.#usualWhom = whom;
-    this.#startOver();
-    this.#tapped("dismissal");
+    this.#tapped("person");
   }
 
   /**
@@ -424,10 +409,12 @@ export class BookState {
   setDay(day, bookings) {
     const before = this.#day;
     const isSameDate = before?.date === day.date;
+    const isSamePerson = this.#dayWhom === this.#whom;
+    this.#dayWhom = this.#whom;
     this.#bookings = new Map(bookings.map((booking) => [booking.id, booking]));
     const isSameSpace =
       before?.space === day.space || JSON.stringify(before?.space) === JSON.stringify(day.space);
-    const cells = isSameDate && isSameSpace && before?.merge(day);
+    const cells = isSameDate && isSameSpace && isSamePerson && before?.merge(day);
     if (cells) {
       this.#changed("read", cells);
       return;
@@ -481,7 +468,6 @@ export class BookState {
 
   #startOver() {
     this.#choice.desk = "";
-    this.#whom = this.#usualWhom;
     this.#repeat = "";
     this.#offeredId = "";
     this.#clearShown();
@@ -538,9 +524,9 @@ export class BookState {
 
   /** @returns {Situation} */
   #situation() {
-    const { bookings, choice, day, deskRows, habits, hours, whom } = this;
+    const { bookings, choice, day, deskRows, habits, hours } = this;
     const { now, seed } = this.#sources;
     const recent = { offeredId: this.#offeredId, lostId: this.#lostId };
-    return { bookings, choice, day, deskRows, hours, whom, ...recent, habits, now: now(), seed };
+    return { bookings, choice, day, deskRows, hours, ...recent, habits, now: now(), seed };
   }
 }

@@ -1,6 +1,7 @@
 // What the user agrees to by booking: the approval by staff and the cancellation deadline. The page predicts both from
 // the space's policy. The cost is in ../passes/cost.js.
 
+import { booker } from "../../lib/acting.js";
 import { clusterNow } from "../../lib/clock.js";
 import { translate } from "../../lib/i18n.js";
 import { isApproved } from "../../lib/policies.js";
@@ -46,7 +47,7 @@ export function passNeededText({ space_id: spaceId, seat_id: seatId }) {
 /** Return the terms of a booking of this seat and time, one on each line, or "" if there are none. */
 export function termsText(place) {
   const sentences = [];
-  const isRequest = isApproved(place, user());
+  const isRequest = isApproved(place, booker(place.user_id));
   if (isRequest) sentences.push(translate("book.approval"));
   else if (place.here) sentences.push(sitNowText(place));
   const deadline = deadlineOf(place);
@@ -57,4 +58,5 @@ export function termsText(place) {
 
 /** Resolve with whether to go on. The user is asked first if the booking could not be cancelled. */
 export const confirmIfFinal = async (place, { isMove = false } = {}) =>
-  !isFinal(place) || confirmFinal(summaryOf(place), { isRequest: isApproved(place, user()), isMove });
+  !isFinal(place) ||
+  confirmFinal(summaryOf(place), { isRequest: isApproved(place, booker(place.user_id)), isMove });

@@ -9,6 +9,7 @@ const STATE_ICONS = {
   confirmed: "clock",
   late: "warning",
   requested: "hint",
+  unavailable: "warning",
   begun: "right",
   fixed: "seat",
   completed: "logout",
@@ -16,7 +17,7 @@ const STATE_ICONS = {
   declined: "close",
   released: "minus",
 };
-const NEED_ACTION = ["late", "requested"];
+const NEED_ACTION = ["late", "requested", "unavailable"];
 
 /**
  * Return a booking's state now: "fixed", "here" (checked in), "late", or else its status. No event announces a start
@@ -35,6 +36,10 @@ export function shownState({ needsCheckIn }, item) {
   const state = stateOf(item);
   return state === "late" && !needsCheckIn ? "begun" : state;
 }
+
+/** Return the state that a booking's bar shows. The bar covers its seat's outage, so it must name that first. */
+export const barState = (view, item) =>
+  item.seat_unavailable && stateOf(item) !== "completed" ? "unavailable" : shownState(view, item);
 
 export const stateName = (state) => translate(`desk.is.${state}`);
 

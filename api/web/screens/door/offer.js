@@ -3,6 +3,7 @@
 import { clusterNow } from "../../lib/clock.js";
 import { el, setText } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { user } from "../../lib/session.js";
 import { endName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
 import { ownDesksOf } from "../book/offer.js";
@@ -51,7 +52,7 @@ export class SeatOffer {
   }
 
   get place() {
-    return this.day.place(this.row, this.hours.first, this.hours.last);
+    return { ...this.day.place(this.row, this.hours.first, this.hours.last), user_id: user().id };
   }
 
   isFree = (first, last) => this.day.over(this.row, first, last) === "free";
@@ -78,10 +79,13 @@ export class SeatOffer {
 
   draw() {
     const { day, hours, place, row } = this;
+    const limits = day.limits(row);
     this.time.draw({
       day,
       hours,
-      ...day.limits(row),
+      ...limits,
+      // A start during an outage must not be called taken.
+      isRefused: (first, last) => limits.isRefused(first, last) || day.over(row, first, last) === "closed",
       countFree: (first, last) => Number(day.isVacant(row, first, last)),
     });
     const obstacle = obstacleText(day, { row, ...hours });

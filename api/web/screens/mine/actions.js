@@ -14,7 +14,7 @@ import { confirmExpired, confirmRefund } from "../passes/refund.js";
 import { roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopesOf } from "../rooms/scope.js";
 import { cancellationText } from "../rooms/unmailed.js";
-import { checkedInHere, seriesKey } from "./data.js";
+import { seriesKey } from "./data.js";
 import { briefName, placeName, slotsOf } from "./labels.js";
 
 /** Run a button's action, then reload the list even if the request was rejected. */
@@ -23,8 +23,6 @@ export const act = (view, work) => work().finally(view.reload);
 export function checkIn(view, booking) {
   return act(view, async () => {
     await api.post(bookingPath(booking.id, "checkin"), {});
-    // Record the check-in locally: a booking made before check-in was required gets no check-in entry in its history.
-    checkedInHere.add(booking.id);
     toast(translate("mine.checkInDone"));
   });
 }
@@ -56,7 +54,7 @@ export function comingDates(view, booking) {
 }
 
 /**
- * Return a booking's series with the counts of its other upcoming dates, as {id, earlier, later}, or null if there are
+ * Return a booking's series with the counts of its other upcoming dates, as {id, earlier, later, isDesk}, or null if there are
  * none. A desk series can only be changed from a date onwards, so `earlier` is 0 for desks.
  */
 export function seriesOf(view, booking) {
@@ -65,7 +63,7 @@ export function seriesOf(view, booking) {
   const later = dates.filter((date) => Date.parse(date.starts_at) > start).length;
   const earlier = roomOf(booking) ? dates.filter((date) => Date.parse(date.starts_at) < start).length : 0;
   const id = view.data.series.get(booking.id)?.record.id;
-  return earlier || later ? { id, earlier, later } : null;
+  return earlier || later ? { id, earlier, later, isDesk: !roomOf(booking) } : null;
 }
 
 /** Resolve with the text of a question about cancelling: the booking and, for a meeting, who is told. */
@@ -104,12 +102,10 @@ export async function cancelBooking(view, booking) {
   /** @type {any} */
   let scope = "one";
   if (series) {
-    const rest = ["rest", translate("mine.thisAndLater", { count: series.later + 1 })];
-    const scopes = roomOf(booking) ? scopesOf(series) : [["one", translate("mine.onlyThis")], rest];
     scope = await promptForScope(
       translate(series.earlier ? "rooms.cancelWhich" : "mine.whichTitle"),
       await textOf(booking),
-      scopes,
+      scopesOf(series),
     );
   } else if (!(await confirmCancel(booking))) return;
   if (scope === "one") await cancelOne(view, booking);

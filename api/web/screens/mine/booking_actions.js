@@ -62,7 +62,7 @@ function offeredActions(view, booking) {
   const isOwner = !booking.organiser;
   const isAhead = isOwner && Date.parse(booking.starts_at) > clusterNow();
   const isRunning = isOwner && !isAhead && (booking.status === "confirmed" || booking.approved_place);
-  const isHere = view.data?.checkedIn.has(booking.id);
+  const isHere = booking.checked_in;
   const hasSpace = Boolean(spaceOf(booking.space_id));
   const mayLeave = isRunning && hasSlotsLeft(booking);
   // A user who has checked in leaves early instead of cancelling, unless the seat is out of service.

@@ -3,8 +3,8 @@
 import { clusterNow } from "../../lib/clock.js";
 import { CHECK_IN_EARLY_MS } from "../../lib/facts.js";
 import { allPages, noneYet } from "../../lib/pages.js";
-import { api, bookingPath } from "../../lib/requests.js";
-import { isRemembered, onDeparture } from "../../lib/session.js";
+import { api } from "../../lib/requests.js";
+import { isRemembered } from "../../lib/session.js";
 import { isLive, spaceOf, spaces } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
 
@@ -19,17 +19,13 @@ export const OWN_EVENTS = [
   "deskraft.meeting",
   "deskraft.passes",
 ];
-/** The bookings checked in on this page. A booking made before check-in was required has no check-in in its history. */
-export const checkedInHere = new Set();
-onDeparture(() => checkedInHere.clear());
 
 /** Fetch the people for whom the user may book, as [{id, login}]. */
 export const represented = async () => (await api.get("/api/v1/me/deputies")).represents;
 
 /**
  * Fetch the upcoming bookings, series, waitlist entries and fixed desks of the user, or of the represented user with
- * the id `whose`. In the result, `bookings` is sorted by start, `series` is keyed by booking id, and `checkedIn` is a
- * set of booking ids.
+ * the id `whose`. In the result, `bookings` is sorted by start, and `series` is keyed by booking id.
  */
 export async function loadMine(whose = "") {
   const forWhom = { user_id: whose };
@@ -53,12 +49,10 @@ export async function loadMine(whose = "") {
     assignments: assignments.items,
     cut: upcoming.cut,
     series: new Map(),
-    checkedIn: new Set(checkedInHere),
     // Promoted waitlist entries are left out, because they appear as bookings.
     waiting: waitlist.items.filter((each) => each.status !== "promoted"),
   };
   for (const record of series.items) for (const id of record.booking_ids) data.series.set(id, { record });
-  await addCheckIns(data);
   return data;
 }
 
@@ -76,33 +70,8 @@ export function keptMine(user) {
   const kept = JSON.parse(localStorage.getItem(KEPT) ?? "null");
   if (kept?.user !== user) return null;
   const bookings = kept.bookings.filter((each) => Date.parse(each.ends_at) > clusterNow());
-  const unknown = { series: new Map(), checkedIn: new Set(), waiting: [], assignments: [], cut: false };
+  const unknown = { series: new Map(), waiting: [], assignments: [], cut: false };
   return { user, at: kept.at, data: { ...unknown, bookings } };
-}
-
-/**
- * Fill `data.checkedIn` from the bookings' histories, since a booking has no check-in field. Only bookings whose
- * check-in has opened are queried.
- */
-async function addCheckIns(data) {
-  const open = data.bookings.filter(
-    (each) => !each.organiser && !each.check_in_by && checkInFrom(each) <= clusterNow(),
-  );
-  await Promise.all(
-    open.map(async ({ id }) => {
-      if (await isCheckedIn(id)) data.checkedIn.add(id);
-    }),
-  );
-}
-
-/** Return whether a booking's history contains a check-in since its start time last changed. */
-export async function isCheckedIn(id) {
-  const body = await api.get(bookingPath(id, "history"));
-  const steps = body.items;
-  const moved = steps.findLastIndex(
-    (step, at) => step.kind === "moved" && step.starts_at !== steps[at - 1]?.starts_at,
-  );
-  return steps.findLastIndex((step) => step.kind === "checked-in") > moved;
 }
 
 export const checkInFrom = (booking) => Date.parse(booking.starts_at) - CHECK_IN_EARLY_MS;

@@ -131,7 +131,9 @@ async function readDay({ booking, choice, hours, space }, signal) {
 /** Return a seat's slot states as if the moved booking did not exist. Staff see its slots as "taken" rather than "mine". */
 function statesWithout(space, booking, slots, seat) {
   const isOwn = (state, at) => seat.id === booking.seat_id && isHeld(state) && overlaps(slots[at], booking);
-  return statesFor(space, booking, slots, seat).map((state, at) => (isOwn(state, at) ? "free" : state));
+  const outages = space.seats.find(({ id }) => id === seat.id)?.outages ?? [];
+  const vacated = (at) => (outages.some((outage) => overlaps(outage, slots[at])) ? "closed" : "free");
+  return statesFor(space, booking, slots, seat).map((state, at) => (isOwn(state, at) ? vacated(at) : state));
 }
 
 const isHeld = (state) => state === "mine" || state === "taken";
@@ -188,7 +190,8 @@ function drawChoices(form) {
   form.time.draw({ day, hours, countFree, ...day.limits(row), isRefused });
   const seats = seatsAt(form, hours.first, hours.last);
   form.seat = bestDesk(space, seats, [choice.seatIn(space), booking.seat_id]);
-  const nameOf = (seat) => [seatName(space.id, seat.id), featuresOf(space, seat)].filter(Boolean).join(" · ");
+  const nameOf = (seat) =>
+    [seatName(space.id, seat.id, seat.label), featuresOf(space, seat)].filter(Boolean).join(" · ");
   setOptions(
     form.seats,
     seats.map((seat) => [seat.id, nameOf(seat)]),
@@ -244,7 +247,8 @@ async function move(form) {
   const { booking, done } = form;
   const place = offered(form);
   const isOtherStart = place.starts_at !== booking.starts_at;
-  if (isOtherStart && !(await confirmIfFinal(place, { isMove: true }))) return false;
+  if (isOtherStart && !(await confirmIfFinal({ ...place, user_id: booking.user_id }, { isMove: true })))
+    return false;
   try {
     if (isRepeated(form)) return await moveSeries(form, { ...booking, ...place }, form.scope.read());
     const body = await sendBooking(

@@ -62,7 +62,7 @@ function dateRow(item, before, spaceId) {
  * this series when its dates arrive.
  */
 export async function previewSeries(path, body, spaceId, isChosen) {
-  const { items } = await stillWanted(api.post(`${path}/preview`, body));
+  const { items, attendees = [] } = await stillWanted(api.post(`${path}/preview`, body));
   if (!isChosen()) return null;
   const rows = items.map((item, at) => dateRow(item, items[at - 1], spaceId));
   const clashes = items.filter(({ code }) => code !== "ok").length;
@@ -71,13 +71,15 @@ export async function previewSeries(path, body, spaceId, isChosen) {
     { class: "series-dates", tabindex: 0, "aria-label": translate("series.preview") },
     rows.map(({ node }) => node),
   );
+  const names = attendees.map(({ name }) => name).join(", ");
+  const invited = names && el("p", { data: { invited: "" }, text: translate("series.invites", { names }) });
   const answer = confirmDialog(
     translate(clashes ? "series.clashes" : "series.allFree", { clashes, all: items.length }),
     {
       title: translate("series.preview"),
       confirm: translate(items[0].booking_id ? "mine.move" : "book.confirm"),
       refuse: translate("admin.back"),
-      content: list,
+      content: invited ? el("div", { class: "stack" }, invited, list) : list,
     },
   );
   list.querySelector("[data-state=taken]")?.scrollIntoView({ block: "nearest" });

@@ -1,11 +1,11 @@
 // A booking's cost and cancellation deadline, and the question before a booking that cannot be cancelled.
 
+import { booker } from "../../lib/acting.js";
 import { clusterNow } from "../../lib/clock.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { translate } from "../../lib/i18n.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { policyOf } from "../../lib/policies.js";
-import { user } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, later, timeName } from "../../lib/time.js";
 
@@ -18,7 +18,7 @@ export const mayCancel = ({ cancel_by: deadline }) => !deadline || !hasPassed(de
 export function policyAt(place) {
   const space = spaceOf(place.space_id);
   const seat = space?.seats.find(({ id }) => id === place.seat_id);
-  return policyOf(space, user(), seat);
+  return policyOf(space, booker(place.user_id), seat);
 }
 
 const covers = (outer, inner) =>

@@ -1,5 +1,6 @@
 // Pass information for other screens: a booking's cost before it is confirmed.
 
+import { booker } from "../../lib/acting.js";
 import { el, findAll } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
@@ -20,6 +21,7 @@ follow(["deskraft.passes"], () => {
 export const requiresPasses = (space) =>
   [
     policyOf(space, user()),
+    policyOf(space, booker()),
     space.policy,
     ...space.zone_rules,
     ...space.group_policies.map((each) => each.policy),
@@ -58,7 +60,7 @@ function costText(cost, place, repeats) {
 export function waitlistCostText(place) {
   const space = spaceOf(place.space_id);
   const seat = space?.seats.find(({ id }) => id === place.seat_id);
-  const policy = policyOf(space, user()); // The desk policy decides on passes for rooms too.
+  const policy = policyOf(space, booker()); // The desk policy decides on passes for rooms too.
   if (!policy) return "";
   const zoneRule = space.zone_rules.find((rule) => rule.zone === seat?.zone);
   const isPaid = policy.passes_required || zoneRule?.passes_required;

@@ -1,9 +1,12 @@
 // The dialog that books a room: for whom, its title, attendees and repeat. The screen below it has chosen the time.
 
+import { actingFor } from "../../lib/acting.js";
+import { ValidationError } from "../../lib/components.js";
 import { stillWanted } from "../../lib/dialog.js";
-import { choice, el } from "../../lib/dom.js";
+import { choice, el, find, setText } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isStaff, nameOf, user } from "../../lib/session.js";
+import { labelOf } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { allowSending, field, form } from "../admin/forms.js";
@@ -17,6 +20,7 @@ import { sendSeries } from "../mine/series.js";
 import { sendBooking } from "../outcome/index.js";
 import { costLine } from "../passes/cost.js";
 import { attendeeField, titleField } from "./attendees.js";
+import { otherRoomsField } from "./other_rooms.js";
 import { rulesOn } from "./series_text.js";
 import { warnOfUnmailed } from "./unmailed.js";
 
@@ -32,7 +36,7 @@ async function ownerField(spaceId) {
   ]);
   if (isStaff(spaceId)) options.push([OTHER, translate("rooms.forOther")]);
   if (!options.length) return null;
-  const select = choice([["", translate("book.for-me")], ...options], "", { name: "owner" });
+  const select = choice([["", translate("book.for-me")], ...options], actingFor(), { name: "owner" });
   const picker = personPicker({ guests: false, label: translate("rooms.owner") });
   const node = el("div", { class: "rooms-picker" }, field(translate("book.for"), select));
   select.addEventListener("change", () =>
@@ -49,8 +53,8 @@ async function ownerField(spaceId) {
 export async function bookRoom(day, row, first, last) {
   const { seat } = day.rows[row];
   const owner = await stillWanted(ownerField(day.space.id));
-  const place = day.place(row, first, last);
-  const { space_id, seat_id, starts_at, slots, here } = place;
+  const picked = day.place(row, first, last);
+  let place = picked;
   const title = titleField();
   const people = attendeeField(seat.capacity, [], () => owner?.id() ?? user().id);
   const cost = costLine(day.space.id, { onUnaffordable: () => allowSending(title.node, false) });
@@ -61,25 +65,48 @@ export async function bookRoom(day, row, first, last) {
   const times = choice(counts, USUAL_TIMES, { name: "times" });
   const timesField = field(translate("rooms.times"), times);
   const update = () => {
-    const isOwn = !owner?.id(); // The day's limits are the user's, and say nothing about another owner.
-    const obstacle = obstacleText(day, { row, first, last }, isOwn);
+    const { seat_id, starts_at, slots, here } = place;
+    const hasLimits = (owner?.id() ?? "") === actingFor(); // The day's limits say nothing about another owner.
+    const obstacle = place === picked ? obstacleText(day, { row, first, last }, hasLimits) : "";
     summary.show(place, obstacle);
     allowSending(title.node, !obstacle);
-    repeat.disabled = here; // A series cannot start in the slot in progress.
+    repeat.disabled = Boolean(here); // A series cannot start in the slot in progress.
     timesField.hidden = !repeat.value;
     cost?.update({ seat_id, starts_at, slots, user_id: owner?.id() }, Boolean(repeat.value));
+  };
+  const others = otherRoomsField((offer) => {
+    place = offer;
+    people.setCapacity(offer.capacity);
+    setText(find(/** @type {HTMLElement} */ (others.node.closest("dialog")), "h2"), offer.label);
+    update();
+  });
+  /** Offer other rooms in the open dialog, so that its title and attendees are kept. */
+  const offerOthers = async (problem) => {
+    if (!["seat-taken", "room-gap", "out-of-service"].includes(problem.code)) throw problem;
+    const lost = labelOf(place.space_id, place.seat_id);
+    if (!(await others.search(place, people.headcount(), owner?.id()).catch(() => false))) throw problem;
+    throw new ValidationError(translate("rooms.justTaken", { seat: lost }));
   };
   for (const node of [repeat, owner?.node]) node?.addEventListener("change", update);
   const closed = form({
     title: seat.label,
-    content: [owner?.node, title.node, people.node, field(translate("book.repeat"), repeat), timesField],
+    content: [
+      owner?.node,
+      title.node,
+      people.node,
+      field(translate("book.repeat"), repeat),
+      timesField,
+      others.node,
+    ],
     summary: summary.node,
     send: translate("book.confirm"),
     work: async () => {
       const user_id = await owner?.read();
+      const { space_id, seat_id, starts_at, slots, here } = place;
       const body = { space_id, seat_id, starts_at, slots, user_id, subject: title.read(), ...people.read() };
-      if (!(await confirmIfFinal(place))) return null;
-      if (!repeat.value) return await sendBooking("/api/v1/bookings", { ...body, here }, place);
+      if (!(await confirmIfFinal({ ...place, user_id: user_id ?? user().id }))) return null;
+      if (!repeat.value)
+        return await sendBooking("/api/v1/bookings", { ...body, here }, place).catch(offerOthers);
       const series = { ...body, rrule: `${repeat.value};COUNT=${times.value}`, mode: "free" };
       return sendSeries("/api/v1/series", series, space_id);
     },

@@ -1,6 +1,7 @@
 // The Rooms screen: the rooms that are free at the chosen time, and the day's timeline of all rooms. Events keep both
 // current.
 
+import { actFor, actingFor } from "../../lib/acting.js";
 import { clusterNow, onClock } from "../../lib/clock.js";
 import { itemList, linkButton, load, pageHead, placeholder } from "../../lib/components.js";
 import { dialog, stillWanted, whenClosed } from "../../lib/dialog.js";
@@ -12,12 +13,13 @@ import { hash, note } from "../../lib/route.js";
 import { currentSpace, hasRoom, hasRooms, spaceOf, spaces } from "../../lib/spaces.js";
 import { dateOf, dayName, today } from "../../lib/time.js";
 import { empty, toast } from "../../lib/ui.js";
+import { actingLine, checkActing } from "../book/acting_line.js";
 import { chosenDate, readSlots } from "../book/availability.js";
 import { Choice } from "../book/choice.js";
 import { Day, placesOf } from "../book/day.js";
 import { DayHead } from "../book/day_head.js";
 import { closedText } from "../book/sentences.js";
-import { loadMine } from "../mine/data.js";
+import { loadMine, represented } from "../mine/data.js";
 import { bookingRow } from "../mine/rows.js";
 import { bookRoom } from "./booking.js";
 import { RoomSearch } from "./search.js";
@@ -31,7 +33,7 @@ class RoomsScreen {
   /** @type {any} */
   day = null;
 
-  constructor(space, parameters) {
+  constructor(space, parameters, represents) {
     this.space = space;
     this.date = chosenDate(this.space, parameters.date);
     this.head = new DayHead((date) => this.visit(date));
@@ -57,7 +59,14 @@ class RoomsScreen {
       el("span", { class: "fine", text: translate("rooms.hintMouse") }),
       el("span", { class: "coarse", text: translate("rooms.hintTouch") }),
     );
+    const acting = actingLine(represents, () => {
+      actFor("");
+      acting.draw();
+      this.mine = null;
+      return this.live.load();
+    });
     this.nodes = [
+      acting.node,
       el("h1", { class: "unseen", text: translate("rooms.nav") }),
       this.head.node,
       this.search.node,
@@ -106,20 +115,20 @@ class RoomsScreen {
   }
 
   async read(signal) {
-    const mine = this.mine ?? loadMine();
+    const mine = this.mine ?? loadMine(actingFor());
     this.mine = mine;
     mine.catch(() => {
       this.mine = null;
     });
     const [{ body, index }, { bookings }] = await Promise.all([
-      readSlots(this.space, this.date, { signal }),
+      readSlots(this.space, this.date, { signal, whom: actingFor() }),
       mine,
       spaces(),
     ]);
     const space = spaceOf(body.space_id) ?? this.space;
     const rooms = new Set(space.seats.filter(isRoom).map(({ id }) => id));
     const day = new Day(space, { ...body, seats: body.seats.filter(({ id }) => rooms.has(id)) }, index);
-    if (body.running) day.openRunningSlot(body.running, []);
+    if (body.running && !actingFor()) day.openRunningSlot(body.running, []);
     return { day, meetings: bookings.filter((booking) => booking.space_id === space.id) };
   }
 
@@ -152,7 +161,7 @@ class RoomsScreen {
 
   /** Open a dialog that shows the meeting's row from "My bookings", with its actions. */
   async openMeeting(meeting) {
-    const data = await stillWanted(this.mine ?? loadMine());
+    const data = await stillWanted(this.mine ?? loadMine(actingFor()));
     const reload = () => {
       box.close();
       this.mine = null;
@@ -180,6 +189,8 @@ export default {
     container.append(body);
     let stop = () => {};
     await load(body, async () => {
+      const represents = actingFor() ? await represented() : [];
+      checkActing(represents);
       const space = await currentSpace();
       if (!space || !hasRoom(space)) {
         const others = (await spaces([])).filter(hasRoom);
@@ -190,7 +201,7 @@ export default {
         fill(body, pageHead(translate("rooms.nav")), message);
         return;
       }
-      const screen = new RoomsScreen(space, parameters);
+      const screen = new RoomsScreen(space, parameters, represents);
       fill(body, screen.nodes);
       stop = screen.start();
       await screen.visit(screen.date);

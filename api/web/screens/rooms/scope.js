@@ -4,11 +4,14 @@ import { choice } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { field } from "../admin/forms.js";
 
-/** Return the distinct scopes, as [scope, text], for a booking with `earlier` and `later` other upcoming dates in its series. */
-export const scopesOf = ({ earlier, later }) => [
+/**
+ * Return the distinct scopes, as [scope, text], for a booking with `earlier` and `later` other upcoming dates in its series.
+ * A series of desks can only be changed from a date onwards.
+ */
+export const scopesOf = ({ earlier, later, isDesk = false }) => [
   ["one", translate("mine.onlyThis")],
-  ...(earlier && later ? [["rest", translate("mine.thisAndLater", { count: later + 1 })]] : []),
-  ["all", translate("rooms.allDates", { count: earlier + later + 1 })],
+  ...(isDesk || (earlier && later) ? [["rest", translate("mine.thisAndLater", { count: later + 1 })]] : []),
+  ...(isDesk ? [] : [["all", translate("rooms.allDates", { count: earlier + later + 1 })]]),
 ];
 
 /** Build the dropdown that selects which dates of a series to change. */

@@ -1,10 +1,11 @@
 // The search for a room that is free at a given time on the displayed day, with the nearest other times as a fallback.
 
+import { actingFor } from "../../lib/acting.js";
 import { clusterNow } from "../../lib/clock.js";
 import { acts, item, itemList, load, rowButton } from "../../lib/components.js";
 import { el, fill, refill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { api } from "../../lib/requests.js";
+import { api, filled } from "../../lib/requests.js";
 import { clock, dayName, hoursName, localText } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { field } from "../admin/forms.js";
@@ -112,7 +113,13 @@ export class RoomSearch {
   query() {
     const { space, date, slots, running } = this.day;
     const { hours } = this;
-    const query = { space_id: space.id, date, people: this.people.value, explain: Boolean(hours) };
+    const query = {
+      space_id: space.id,
+      date,
+      people: this.people.value,
+      explain: Boolean(hours),
+      ...filled({ user_id: actingFor() }),
+    };
     if (!hours) {
       const time = `${localText(clusterNow(), space.timezone).slice(11, 13)}:00`;
       return { ...query, time, minutes: Math.ceil(USUAL_MINUTES / space.slot_minutes) * space.slot_minutes };
@@ -217,7 +224,7 @@ async function findRooms(query) {
 }
 
 async function waitFor(place) {
-  const entry = await api.post("/api/v1/waitlist", wish(place));
+  const entry = await api.post("/api/v1/waitlist", wish(place, actingFor()));
   const what = summaryOf(place);
   if (entry.status === "promoted") toast(translate("book.promoted", { what }));
   else

@@ -15,11 +15,12 @@ export const lacksMail = () =>
 export async function warnOfUnmailed(attendees, earlier = []) {
   const hasGuestAddress = [...attendees, ...earlier].some(({ email }) => email);
   if (hasGuestAddress && (await lacksMail())) {
-    toast(translate("rooms.noMail"), { kind: "bad" });
+    toast(translate("rooms.noMail"), { kind: "bad", isPostscript: true });
     return;
   }
   const names = [...new Set(attendees.filter((guest) => guest.email_withheld).map(({ name }) => name))];
-  if (names.length) toast(translate("rooms.withheld", { names: names.join(", ") }), { kind: "bad" });
+  if (names.length)
+    toast(translate("rooms.withheld", { names: names.join(", ") }), { kind: "bad", isPostscript: true });
 }
 
 /** Resolve with the text that names the meeting `what`, and says who is told of its cancellation. */

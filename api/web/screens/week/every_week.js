@@ -1,6 +1,7 @@
 // The week's button that repeats each booked day every week, with that day's hours. Days with the same hours share a
 // series.
 
+import { booker } from "../../lib/acting.js";
 import { clusterNow } from "../../lib/clock.js";
 import { errorMessage } from "../../lib/components.js";
 import { weekdayOf } from "../../lib/date_picker.js";
@@ -9,7 +10,7 @@ import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { policyOf } from "../../lib/policies.js";
-import { Dismissed, user } from "../../lib/session.js";
+import { Dismissed } from "../../lib/session.js";
 import { clock, DAY_MS, dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
 import { lastRepeat, weekdayCode, weeklyRule } from "../book/repeat.js";
@@ -76,7 +77,7 @@ function lastDate({ space, data }, desks) {
 function bookingsLeft(space, days, desks) {
   if (days.some((day) => ["no-pass", "too-many-live"].includes(day.refusal?.code))) return 0;
   const held = days.flatMap((day) => day.bookings).length;
-  const limit = policyOf(space, user())?.live_bookings ?? Infinity;
+  const limit = policyOf(space, booker())?.live_bookings ?? Infinity;
   const cost = days.find((day) => day.offer?.cost)?.offer.cost;
   const passes =
     cost && desks.some((desk) => desk.paid)

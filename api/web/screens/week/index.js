@@ -55,6 +55,8 @@ export class Week {
   timer = 0;
   dueAt = Infinity;
   spreadMs = 0;
+  /** The ids of the bookings whose card has offered a check-in. */
+  askedToCheckIn = new Set();
   /** @type {((date: string) => unknown) | null} Shows a day beside the week. Without it, a day is a link to its plan. */
   openDay = null;
   /** @type {boolean | null} Whether the days are shown. The first read decides, so that a booking does not change the screen. */
@@ -195,7 +197,7 @@ export class Week {
 
   /** Return the address of a day's plan. */
   linkTo(date) {
-    return hash("book", { space: this.spaceId, date, for: this.whom || null });
+    return hash("book", { space: this.spaceId, date });
   }
 
   /** Open days in the booking screen beside the week, and mark the date of its `state`. */

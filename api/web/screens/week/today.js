@@ -7,7 +7,7 @@ import { hash } from "../../lib/route.js";
 import { bookedSeat } from "../../lib/spaces.js";
 import { hoursName, timeName, today } from "../../lib/time.js";
 import { bookingActions } from "../mine/booking_actions.js";
-import { checkedInHere, isCheckInOpen } from "../mine/data.js";
+import { isCheckInOpen } from "../mine/data.js";
 import { closedTimeText } from "../mine/labels.js";
 import { checkInTimeText, titleOf } from "../mine/rows.js";
 import { roomOf } from "../rooms/attendees.js";
@@ -20,7 +20,10 @@ import { elsewhere, note } from "./days.js";
 export function todayCards(week) {
   const { days, timezone } = week.data;
   const near = days.flatMap((day) => day.bookings);
-  const bookings = near.filter((booking) => isCheckInOpen(booking) || checkedInHere.has(booking.id));
+  for (const booking of near.filter(isCheckInOpen)) week.askedToCheckIn.add(booking.id);
+  const bookings = near.filter(
+    (booking) => isCheckInOpen(booking) || (booking.checked_in && week.askedToCheckIn.has(booking.id)),
+  );
   const day = days.find(({ date }) => date === today(timezone));
   let fixed = null;
   if (week.isWanted && day) {
@@ -65,5 +68,5 @@ function hintOf(booking) {
   if (booking.status === "requested") return translate("history.requested");
   if (isCheckInOpen(booking)) return translate("week.checkInBy", { time: timeName(booking.check_in_by) });
   if (booking.check_in_by) return checkInTimeText(booking);
-  return checkedInHere.has(booking.id) ? `✓ ${translate("mine.here")}` : "";
+  return booking.checked_in ? `✓ ${translate("mine.here")}` : "";
 }

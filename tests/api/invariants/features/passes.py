@@ -62,7 +62,8 @@ class Passes(Machine):
             for minute in self.model.lost(place)
             if minute >= self._slot_start(place) or (outage and minute in outage.time)
         }
-        return taken | {minute for minute in self.lost.get(booking.id, ()) if minute + 5 <= now} & place.time
+        stay = range(self.model.began.get(booking.id, place.start), place.end, 5)
+        return taken | {minute for minute in self.lost.get(booking.id, ()) if minute + 5 <= now} & set(stay)
 
     def _slot_start(self, place):
         return max(
@@ -91,7 +92,7 @@ class Passes(Machine):
         ):
             free = held and {space.date_of(minute) for minute in held.time - {minute for _, minute in steps}}
             if held and self._is_required(wish.owner, held) == is_required:
-                kept |= _within(steps, place.start, place.end)
+                kept |= _within(steps, self.model.began.get(old.id, place.start), place.end)
                 added = {
                     (day, minute) for day, minute in added if minute not in held.time and day not in free
                 }
@@ -222,7 +223,7 @@ class Passes(Machine):
             return set() if is_unseen else approved
         if not place or (is_unseen and now <= booking.place.start + 15):
             return set()
-        ran = now - max(place.start, self.made[booking.id])
+        ran = now - max(self.model.began.get(booking.id, place.start), self.made[booking.id])
         is_undo = is_staff(change.cause.actor) and change.cause.action == "cancel" and ran <= STAFF_UNDO
         if ran <= 1 or (is_undo and (not booking.checked_in or booking.id in self.made_by_staff)):
             self.reach("undone by staff", ran > 1 and approved)

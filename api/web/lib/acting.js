@@ -1,0 +1,19 @@
+// The person for whom a deputy books. The choice lasts in this tab until log-out.
+
+import { ACTING, user } from "./session.js";
+
+/** Return the ID of the represented person, or "" if the user books for themselves. */
+export const actingFor = () => (user() && sessionStorage.getItem(ACTING)) || "";
+
+/** Make the next bookings for this person, or with "" for the user. */
+export function actFor(id) {
+  if (id) sessionStorage.setItem(ACTING, id);
+  else sessionStorage.removeItem(ACTING);
+}
+
+/**
+ * Return the user as `lib/policies.js` takes it, for a booking of `ownerId`. The user's role applies together with the
+ * represented person's limits.
+ */
+export const booker = (ownerId = actingFor()) =>
+  ownerId && ownerId === actingFor() ? { ...user(), isActing: true } : user();
