@@ -111,7 +111,7 @@ class PlanChangeView(Struct, frozen=True):
     ]
     count: int
     not_covered: Amount
-    unit: PassUnit = "day"
+    unit: KnownUnit = "day"
 
 
 class LedgerLineView(Struct, frozen=True):

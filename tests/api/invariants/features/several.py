@@ -157,7 +157,8 @@ class Several(Machine):
         # The import skips rows that have already started.
         ahead = [each for each in wishes if each.place.start > self.model.now]
         grantable = all(self._grantable(ahead))
-        answer = self.call(ADMIN, "POST", "admin/import", {"what": "bookings", "csv": "\n".join(lines)})
+        body = {"what": "bookings", "csv": "\n".join(lines), "answers": {"second-desk": "both"}}
+        answer = self.call(ADMIN, "POST", "admin/import", body)
         ids = [each.id for each in self.cluster.bookings() if each.id not in self.model.bookings]
         self.require(not grantable or len(ids) >= len(ahead), Invariant.MANUAL, "not-imported", answer.body)
         self.reach("imported", ids)
