@@ -33,7 +33,7 @@ ROUTES = Routes()
     "Set or clear the last day of a user's membership",
     {204: None},
     body=LastDayBody,
-    problems=("forbidden", "user-not-found", "past", "person-blocked"),
+    problems=("forbidden", "user-not-found", "person-blocked"),
     example={"last_day": "2026-12-31"},
 )
 async def set_last_day(context: RequestContext, body: LastDayBody) -> web.Response:
@@ -51,7 +51,7 @@ async def set_last_day(context: RequestContext, body: LastDayBody) -> web.Respon
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:
     if outcome.code == "past":
-        return ApiError("past", "The last day cannot be in the past. Choose today or a later date.")
+        return ApiError("invalid-body", errors=[("/last_day", "must be today or a later date")])
     return error_of(context, outcome)
 
 

@@ -53,12 +53,10 @@ async def test_nothing_can_be_booked_after_the_last_day(office):
     await office.book(3)
 
 
-@pytest.mark.parametrize(
-    ("text", "status", "code"), [("2020-01-01", 422, "past"), ("2027-02-30", 422, "invalid-body")]
-)
-async def test_past_or_impossible_last_day_is_refused(office, text, status, code):
+@pytest.mark.parametrize("text", ["2020-01-01", "2027-02-30"])
+async def test_past_or_impossible_last_day_is_refused(office, text):
     response = await office.node.post(f"{office.person}/last-day", {"last_day": text}, office.admin)
-    await expect_problem(response, status, code)
+    await expect_problem(response, 422, "invalid-body")
 
 
 async def test_only_an_administrator_sets_a_last_day(office):

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from deskraft.statemachine.accounts.departures.model import SetLastDay
+from deskraft.statemachine.accounts.departures.model import Departure, SetLastDay
 from deskraft.statemachine.accounts.users.model import SetBlocked
+from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.limits import DESKS_HELD_MS, ENTRY_WORK
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS
+from scripts.tools.model.passes import violations
 from tests.statemachine.support.offices import LargeOffice, StaffedOffice
+from tests.statemachine.support.passes import Market
 from tests.statemachine.support.spaces import DATE
 from tests.statemachine.support.worlds import (
     assert_valid_and_restorable,
@@ -51,3 +54,29 @@ def test_many_bookings_are_freed_within_the_work_budget_across_a_restart():
     assert {booking.status for booking in world.state.bookings.by_id.values()} <= {"cancelled"}
     assert world.state.departures.by_user["ann"].stage == "desks-freed"
     assert_valid_and_restorable(world)
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_freeing_any_mix_of_bookings_refunds_them_and_keeps_the_ledger_balanced(seed):
+    market = Market(seed)
+    for step in range(60):
+        market.act(step)
+        if step % 6 == 5:
+            market.rng.choice((market.grant, market.change_rules, market.take_out_of_service))()
+    # A last day that lies back puts every kind of booking after it, also those that have been used or missed.
+    market.pass_time()
+    market.state.departures.put(Departure("ann", DATE - 1, False, "coming", market.now_ms))
+    for step_ms in (0, DESKS_HELD_MS):
+        market.now_ms += step_ms
+        drain(market)
+    state = market.state
+    desks = [
+        each for each in state.bookings.by_id.values() if each.user_id == "ann" and each.seat_id[0] == "A"
+    ]
+    assert {(each.status, used_cells(each)) for each in desks} <= {("cancelled", 0), ("declined", 0)}
+    desk_lines = [
+        line for line in state.passes.ledger.values() if line.user_id == "ann" and line.key.unit == "day"
+    ]
+    assert sum(line.amount for line in desk_lines if line.kind in ("spent", "refunded")) == 0
+    assert violations(state) == []
+    assert_valid_and_restorable(market)
