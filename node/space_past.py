@@ -12,7 +12,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
-from datetime import date
+from datetime import date, datetime
 from operator import itemgetter
 from typing import NamedTuple, TypeVar
 
@@ -20,12 +20,12 @@ from msgspec.structs import replace
 
 from deskraft.node.archive.columns import CONTINUES, Batch
 from deskraft.node.seat_usage import range_bits, runs_of, sliced
-from deskraft.node.time_zones import offsets_in_use
+from deskraft.node.time_zones import offsets_around, zone_of
 from deskraft.statemachine.booking.assignments.days import day_at
 from deskraft.statemachine.booking.past.model import Opening, SeatState
 from deskraft.statemachine.booking.past.recording import opening_of, seat_state_of
 from deskraft.statemachine.limits import MAX_CELL
-from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.closing import day_start, open_cells
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Hours, Space, Timetable
 from deskraft.statemachine.state import State
@@ -61,7 +61,7 @@ def space_on(state: State, space: Space, day: date) -> Space:
     """Return the space with the time zone that it had at the end of a local date."""
     for row in state.past.openings.of(space.id):
         timezone = row.opening.timezone
-        if day.toordinal() < day_at(offsets_in_use(timezone), row.until_cell):
+        if day < datetime.fromtimestamp(row.until_cell * CELL_SECONDS, zone_of(timezone)).date():
             return space if timezone == space.timezone else replace(space, timezone=timezone)
     return space
 
@@ -97,10 +97,10 @@ class SpacePast:
         return past
 
     async def _add_opening(self, opening: Opening, start: int, end: int) -> None:
-        offsets = offsets_in_use(opening.timezone)
+        offsets = offsets_around(opening.timezone, start, end)
         timetable = Timetable(opening.week, opening.special_days, offsets)
         dated = replace(timetable, week=_ALWAYS_OPEN)
-        slot_cells = opening.slot_minutes * 60_000 // CELL_MS
+        slot_cells = opening.slot_minutes // CELL_MINUTES
         async for day in sliced(range(day_at(offsets, start), day_at(offsets, end - 1) + 1)):
             whole_day = day_start(offsets, day), day_start(offsets, day + 1)
             in_force = range_bits(start, end, whole_day)

@@ -121,14 +121,22 @@ def offsets_of(zone: tzinfo) -> Offsets:
 
     The first call for a zone takes tens of milliseconds.
     """
+    return _offsets_between(zone, _FIRST_CELL, _END_CELL)
 
+
+def offsets_around(name: str, start_cell: int, end_cell: int) -> Offsets:
+    """Return UTC offsets of `zone_of(name)` that are right for the local dates of a range of cells."""
+    return _offsets_between(zone_of(name), start_cell - PROBE_CELLS, end_cell + PROBE_CELLS)
+
+
+def _offsets_between(zone: tzinfo, first_cell: int, end_cell: int) -> Offsets:
     def offset_at(cell: int) -> int:
         offset = datetime.fromtimestamp(cell * CELL_SECONDS, zone).utcoffset()
         return int(offset.total_seconds()) // CELL_SECONDS if offset else 0
 
-    offsets = [(0, offset_at(_FIRST_CELL))]
-    low = _FIRST_CELL
-    while low < _END_CELL:
+    offsets = [(0, offset_at(first_cell))]
+    low = first_cell
+    while low < end_cell:
         high = low + PROBE_CELLS
         if offset_at(high) != offsets[-1][1]:
             while high - low > 1:

@@ -6,6 +6,8 @@ import json
 
 import pytest
 
+from deskraft.client.admin.admin_spaces import policy_body
+from deskraft.client.models import Override, Policy
 from tests.client.fake import FakeNode, ok, problem
 from tests.client.support.samples import ANN, HQ, MANAGED, SPACE, USERS, space_change
 from tests.client.support.shell import Shell, stdout_of
@@ -204,3 +206,14 @@ def test_rules_of_later_release_survive_change_of_same_or_other_entry(deskraft, 
     entries = [seen.body[key][0] for key, seen in zip(stored, node.asked(f"PATCH {HQ}"), strict=True)]
     assert all(LATER.items() <= entry.items() for entry in entries)
     assert entries[0]["policy"] == ({"gap_minutes": 5} if name == "attic" else {})
+
+
+def test_client_sets_only_the_limits_that_are_named():
+    flat_rate = policy_body(Override.of(passes_required=False, horizon_days=0))
+    assert {name: value for name, value in flat_rate.items() if value is not None} == {
+        "passes_required": False,
+        "horizon_days": 0,
+        "inherited": {},
+    }
+    weekly = policy_body(Policy(None, None, None, None, False, None, weekly_minutes=600))
+    assert {name for name, value in weekly.items() if value is not None} == {"weekly_minutes"}

@@ -19,7 +19,7 @@ from scripts.tools.cluster.cluster import running_cluster
 async def test_last_prepaid_pass_is_spent_once_and_failover_loses_no_pass(tmp_path) -> None:
     async with running_arena(tmp_path) as arena:
         admin, people = arena.admin, arena.people
-        required = {"policy": {"passes_required": True}}
+        required = {"policy": {"passes_required": True, "one_seat_at_a_time": False}}
         response = await arena.send(admin, "/api/v1/admin/spaces/hq", required, method="PATCH")
         assert response.status == 200, response
         await arena.send(admin, "/api/v1/admin/groups", {"id": TEAM, "name": TEAM})

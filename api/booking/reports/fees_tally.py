@@ -17,7 +17,7 @@ from deskraft.node.booking_statistics import Span
 from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.leavers_in_reports import counted_desk
 from deskraft.node.space_past import periods_within
-from deskraft.node.time_zones import offsets_in_use
+from deskraft.node.time_zones import offsets_around
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import day_at, weekdays_between
@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.past.recording import terms_of
 from deskraft.statemachine.booking.past.store import pricing_of
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Offsets
 from deskraft.statemachine.state import State
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.people_report import FixedDeskPeriodView, FlatRateView
@@ -47,20 +48,21 @@ class FeesTally:
         """Collect the fixed desks and the flat rates that overlap the spans."""
         all_terms = None
         for span in self._spans:
-            async for desk in paced(self._state.assignments.of_space(span.space.id)):
-                if view := self._fixed_desk(counted_desk(self._state, desk), span):
+            desks = self._state.assignments.of_space(span.space.id)
+            offsets = offsets_around(span.space.timezone, span.start_cell, span.end_cell) if desks else ()
+            async for desk in paced(desks):
+                if view := self._fixed_desk(counted_desk(self._state, desk), span, offsets):
                     self.fixed_desks[desk.user_id].append(view)
             if pricings := self._pricings(span):
                 all_terms = all_terms or await self._all_terms()
                 await self._count_flat_rates(span, pricings, all_terms)
 
-    def _fixed_desk(self, desk: Assignment, span: Span) -> FixedDeskPeriodView | None:
+    def _fixed_desk(self, desk: Assignment, span: Span, offsets: Offsets) -> FixedDeskPeriodView | None:
         """Return the desk's dates within the span, if it has any. Days that its holder has released count too."""
         start_cell = max(span.start_cell, desk.since_cell)
         end_cell = min(span.end_cell, desk.until_cell)
         if start_cell >= end_cell:
             return None
-        offsets = offsets_in_use(span.space.timezone)
         first = max(desk.first_day, day_at(offsets, start_cell))
         last = min(desk.last_day, day_at(offsets, end_cell - 1))
         if not desk.weekdays & weekdays_between(first, last):
@@ -95,7 +97,7 @@ class FeesTally:
     async def _count_flat_rates(
         self, span: Span, pricings: list[tuple[int, int, Pricing]], all_terms: list[PastTerms]
     ) -> None:
-        space_id, offsets = span.space.id, offsets_in_use(span.space.timezone)
+        space_id, offsets = span.space.id, offsets_around(span.space.timezone, span.start_cell, span.end_cell)
         rules = self._state.spaces.rules.get(space_id)
         months = rules.keep_history_months if rules else 0
         named_from = cutoff_cell(self._state.now_ms, months) if months else 0

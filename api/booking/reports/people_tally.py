@@ -63,11 +63,13 @@ class PeopleTally:
 
     async def _count_bookings(self, archive: ArchiveReader) -> None:
         """Add the booked time within the spans, and the no-shows that start within them."""
-        pasts = await pasts_of(self._state, self._spans.values())
+        pasts: dict[str, SpacePast] = {}
         async for batch in all_batches(self._state, archive, list(self._spans.values())):
             span = self._spans[batch.space_id]
             self.charges_incomplete = self.charges_incomplete or self._may_lack_charge(batch, span)
             if batch.status == "confirmed":
+                if batch.space_id not in pasts:
+                    pasts |= await pasts_of(self._state, [span])
                 self._count_time(batch, pasts[batch.space_id])
             elif batch.status == "released":
                 for person in batch.beginning_in(span.start_cell, span.end_cell).people:

@@ -15,7 +15,10 @@ def begins_desk_days(
     before: Policy, after: Policy, rules_before: SpaceRules, rules_after: SpaceRules
 ) -> bool:
     """Return whether a change makes a desk cost a desk day. One desk day pays for all of a user's desks on its date."""
-    return _charges_desk_days(after, rules_after) and not _charges_desk_days(before, rules_before)
+    begins_passes = after.passes_required and not before.passes_required
+    return _charges_desk_days(after, rules_after) and (
+        begins_passes or not _charges_desk_days(before, rules_before)
+    )
 
 
 def _charges_desk_days(policy: Policy, rules: SpaceRules) -> bool:

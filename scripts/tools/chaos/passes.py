@@ -91,7 +91,11 @@ class PassLoad:
             return False
         steps = (
             ("spaces", SPACE_RULES | {"id": PAID_SPACE, "name": "Paid", "seats": [{"id": "P1"}]}, "POST"),
-            (f"spaces/{PAID_SPACE}", {"policy": {"passes_required": True}}, "PATCH"),
+            (
+                f"spaces/{PAID_SPACE}",
+                {"policy": {"passes_required": True, "one_seat_at_a_time": False}},
+                "PATCH",
+            ),
             ("groups", {"id": TEAM, "name": TEAM}, "POST"),
             (f"groups/{TEAM}/members", {"add": [made.body["id"]]}, "POST"),
             (f"users/{made.body['id']}/staff", {"staff_of": [PAID_SPACE]}, "POST"),

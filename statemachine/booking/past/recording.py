@@ -48,9 +48,13 @@ def record(tables: Tables, context: ApplyContext) -> None:
             if not tables.never_booked.has_space(space_id):
                 _record_opening(tables, space_id, cell)
                 _record_seats(tables, space_id, changed_seats.get(space_id, []), cell)
-    for user_id in dict.fromkeys(
-        [*replaced.users, *replaced.statuses, *replaced.limits, *replaced.deactivated]
-    ):
+    user_ids = dict.fromkeys([*replaced.users, *replaced.statuses, *replaced.limits, *replaced.deactivated])
+    tables.meter.copy(len(user_ids))
+    if not tables.past.priced_in:
+        # Only own limits can give a flat rate. An erasure replaces them too, even if there are none.
+        limited_ids = user_ids.keys() & tables.accounts.own_limits.keys()
+        user_ids = dict.fromkeys([*replaced.limits, *sorted(limited_ids)])
+    for user_id in user_ids:
         _record_terms(tables, user_id, cell)
 
 

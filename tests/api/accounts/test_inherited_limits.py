@@ -123,6 +123,14 @@ async def test_desk_days_turn_one_seat_at_a_time_on_unless_the_request_sets_it(o
     assert in_force(office).one_seat_at_a_time == is_limited
 
 
+async def test_passes_for_all_desks_turn_one_seat_at_a_time_on_beside_a_paid_zone(office):
+    paid_zone = {"zone": "attic", "groups": [], "passes_required": True}
+    await office.node.patch(f"{HQ}/seats/A1", {"zone": "attic"}, office.admin)
+    await office.set(policy={"passes_required": False, "one_seat_at_a_time": False}, zone_rules=[paid_zone])
+    await office.set(policy={"passes_required": True})
+    assert in_force(office).one_seat_at_a_time
+
+
 async def test_one_desk_day_books_one_desk_after_a_switch_from_hours(office):
     await office.set(policy={"desks_by_hour": True, "one_seat_at_a_time": False, "approval_minutes": 0})
     await set_own(office, desks_by_hour=False)

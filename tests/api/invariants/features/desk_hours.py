@@ -89,7 +89,9 @@ class DeskHours(RoomHours):
     @precondition(RoomHours._current)
     @rule(pick=picks, offset=offsets, slots=lengths)
     def move_while_desks_cost_days(self, pick, offset, slots):
-        self.configure("PATCH", "spaces/night", {"policy": {"desks_by_hour": False}})
+        self.configure(
+            "PATCH", "spaces/night", {"policy": {"desks_by_hour": False, "one_seat_at_a_time": False}}
+        )
         self.move_or_extend(pick, offset, slots)
         self.configure("PATCH", "spaces/night", {"policy": {"desks_by_hour": True}})
         self.reach("kept its unit")

@@ -45,7 +45,7 @@ def charge_in(machine, unit):
     """Make the members' seats cost room hours or desk hours."""
     for seat in ROOMS.values() if unit == "room_hour" else ():
         machine.configure("PATCH", f"spaces/night/seats/{seat}", {"kind": "room", "capacity": 2})
-    policy = {"passes_required": True, "desks_by_hour": unit == "desk_hour"}
+    policy = {"passes_required": True, "desks_by_hour": unit == "desk_hour", "one_seat_at_a_time": False}
     machine.configure("PATCH", "spaces/night", {"policy": policy})
 
 

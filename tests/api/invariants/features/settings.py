@@ -67,6 +67,10 @@ class Settings(Machine):
         return answer.ok, affected if if_affected == "cancel" else []
 
     def change_space(self, space_id, path, body, if_affected="keep", **changes):
+        if "policy" in body or "zone_rules" in body:  # Name this limit, or desk days would turn it on.
+            policy = changes.get("policy", self.model.spaces[space_id].policy)
+            one_seat = {"one_seat_at_a_time": policy.get("one_seat_at_a_time", False)}
+            body = body | {"policy": one_seat | body.get("policy", {})}
         done, cancelled = self.administer(
             "POST" if path in ("/days", "/checkin") else "PATCH",
             f"spaces/{space_id}{path}",
