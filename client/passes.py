@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from urllib.parse import quote
 
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
+from deskraft.client.admin.table_files import READING_SECONDS, WRITING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import Imported
 from deskraft.wire.passes import (
     AppliesTo,
@@ -182,7 +182,8 @@ class Passes:
     ) -> bytes:
         """Export the ledger or the balances as CSV in UTF-8, or as a workbook."""
         query = _given(user_id=user_id, group_id=group_id, format=file_format)
-        return await self._client.fetch(_ALL + "/ledger" if what == "ledger" else _ALL, query)
+        path = _ALL + "/ledger" if what == "ledger" else _ALL
+        return await self._client.fetch(path, query, outside_seconds=WRITING_SECONDS)
 
     async def import_table(
         self,

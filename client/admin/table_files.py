@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 READING_SECONDS = 10.0  # The extra time that a node may take to parse a workbook.
+WRITING_SECONDS = 25.0  # The extra time that a node may take to write a long export.
 
 
 @dataclass(frozen=True)

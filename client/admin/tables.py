@@ -5,7 +5,13 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from deskraft.client.admin.import_jobs import ImportJobs, Progress, is_large, needs_job
-from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, options_body, table_body
+from deskraft.client.admin.table_files import (
+    READING_SECONDS,
+    WRITING_SECONDS,
+    ReadOptions,
+    options_body,
+    table_body,
+)
 from deskraft.client.errors import Refused
 from deskraft.client.models import Holidays, Imported
 
@@ -108,7 +114,8 @@ class Tables(ImportJobs):
             "format": "" if file_format == "csv" else file_format,
             "delimiter": "" if delimiter == "comma" else delimiter,
         }
-        return await self.fetch(_EXPORT, {name: value for name, value in params.items() if value})
+        query = {name: value for name, value in params.items() if value}
+        return await self.fetch(_EXPORT, query, outside_seconds=WRITING_SECONDS)
 
     async def holidays(
         self, country: str | None = None, year: int | None = None, *, region: str = "", language: str = "en"

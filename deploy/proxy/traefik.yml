@@ -16,7 +16,7 @@ http:
       service: deskraft
       tls: {}
     deskraft-long:  # files, sign-on and test mail take longer
-      rule: Host(`desks.example.org`) && PathRegexp(`/api/v1/(auth/oidc/|cluster/backup|.*export|admin/(.*import|.*picture|.*/closures|sso/test-result|test-mail))`)
+      rule: Host(`desks.example.org`) && PathRegexp(`/api/v1/(auth/oidc/|cluster/backup|.*export|admin/(.*import|.*picture|.*/closures|passes/ledger|sso/test-result|test-mail))`)
       entryPoints: [websecure]
       middlewares: [deskraft-headers, deskraft-retry]
       service: deskraft-long

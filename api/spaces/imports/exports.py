@@ -19,7 +19,7 @@ from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.endpoint import FROM, SPACE, STATUS, TO, choice
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
-from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, XLSX_TYPE, table_response
+from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, MAX_EXPORT_SECONDS, XLSX_TYPE, table_response
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.serializers import status_at
 from deskraft.api.spaces.imports import assignments, attendees
@@ -33,7 +33,7 @@ from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import Clock
 
-MAX_EXPORTED = 20_000  # Rows per export. Exporting this many takes a few tenths of a second.
+MAX_EXPORTED = 20_000  # Rows per export. A workbook of this many takes over a second.
 SCANNED_A_TURN = 2_000  # The number of users scanned before yielding to the event loop.
 
 COLUMNS: dict[str, tuple[str, ...]] = {
@@ -69,6 +69,7 @@ ROUTES = Routes()
     media_type=CSV_TYPE,
     other_media_types=(XLSX_TYPE,),
     compressed=True,
+    outside_seconds=MAX_EXPORT_SECONDS,
     step_up="node",
 )
 async def export(context: RequestContext, _: None) -> web.Response:
