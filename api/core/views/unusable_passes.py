@@ -8,6 +8,7 @@ from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy
 from deskraft.statemachine.booking.passes.model import AccountKey
 from deskraft.statemachine.booking.passes.units import UNITS, Unit, desk_unit
+from deskraft.statemachine.booking.policies import zone_name
 from deskraft.statemachine.spaces.spaces.model import SpaceRules
 from deskraft.statemachine.spaces.spaces.overrides import merged, overrides_for
 from deskraft.statemachine.state import State
@@ -26,15 +27,17 @@ class Spending:
             entry.group_id for rules in self._rules.values() for entry in rules.group_policies
         }
         self._cache: dict[object, set[Unit]] = {}
+        self._kinds: dict[str, set[tuple[str, bool]]] = {}
 
     def choose_unit(self, user_id: str, group_id: str, candidates: Sequence[Unit]) -> list[Unit]:
         """Return the unit of an amount that names none, or several units if staff must choose.
 
-        The first candidate applies if the holder can spend it, or is not yet charged in any candidate.
+        The first candidate applies if the holder can spend it, or if nothing charges the holder yet.
         """
         charged: set[Unit] = set().union(*self._units_of_spenders(AccountKey(user_id, group_id, "day")))
-        spendable = [unit for unit in candidates if unit in charged]
-        return [candidates[0]] if candidates[0] in charged or not spendable else spendable
+        if candidates[0] in charged or not charged:
+            return [candidates[0]]
+        return [unit for unit in candidates if unit in charged] or list(candidates)
 
     def is_unusable(self, key: AccountKey) -> bool:
         """Return whether no space charges the holder in this unit.
@@ -87,12 +90,26 @@ class Spending:
         for space_id in self._rules.keys() | own.keys():
             rules = self._rules.get(space_id) or SpaceRules(space_id)
             policy = merged(rules.policy, overrides_for(rules, groups, own.get(space_id)))
-            is_charged = policy.passes_required or any(zone.passes_required for zone in rules.zones)
-            if rules.retired or not is_charged:
+            zones = {zone.zone for zone in rules.zones if zone.passes_required}
+            if rules.retired or not (policy.passes_required or zones):
                 continue
-            yield desk_unit(by_hour=policy.desks_by_hour)
-            if self._state.spaces.rooms.get(space_id):
-                yield "room_hour"
+            for zone, is_room in self._seat_kinds(space_id):
+                if policy.passes_required or zone in zones:
+                    yield "room_hour" if is_room else desk_unit(by_hour=policy.desks_by_hour)
+
+    def _seat_kinds(self, space_id: str) -> set[tuple[str, bool]]:
+        """Return the zones of a space's seats, each with whether the seat is a room.
+
+        A space that has no seats yet counts as having desks.
+        """
+        if space_id not in self._kinds:
+            state = self._state
+            space = state.spaces.by_id.get(space_id)
+            self._kinds[space_id] = {
+                (zone_name(state, space_id, seat.id), state.spaces.is_room(space_id, seat.id))
+                for seat in (space.seats if space else ())
+            } or {("", False)}
+        return self._kinds[space_id]
 
 
 def unusable_text(holder: str, unit: Unit) -> str:

@@ -87,3 +87,23 @@ async def test_import_warns_when_it_adds_to_a_plan(office):
     assert [(line["code"], line["value"]) for line in warnings] == [("adds-to-plan", "alice")]
     assert (await office.post(f"{PASSES}/import", table))["warnings"] == []
     assert await office.left() == 52
+
+
+@pytest.mark.parametrize(("seat_id", "unit"), [("A1", "desk_hour"), ("B1", "room_hour")])
+async def test_unnamed_unit_follows_the_seats_of_the_only_zone_that_costs_passes(office, seat_id, unit):
+    await change_space(office, f"/seats/{seat_id}", {"zone": "Paid"})
+    await office.set(
+        policy={"passes_required": False},
+        zone_rules=[{"zone": "Paid", "groups": [], "passes_required": True}],
+    )
+    assert await preview(office, "login,Hours\nalice,10") == ([unit], [])
+    line = await office.post(PASSES, {"user_id": office.alice_id, "amount": 10}, status=201)
+    assert line["unit"] == unit
+
+
+async def test_plain_hours_are_a_question_if_the_holder_can_spend_only_days(office):
+    await change_space(office, "/seats/B1", {"kind": "desk"})
+    await office.set(policy={"desks_by_hour": False})
+    table = "login,Hours\nalice,10"
+    assert await preview(office, table) == ([], ["plain-unit"])
+    assert await preview(office, table, {"plain-unit": "room_hour"}) == (["room_hour"], [])
