@@ -16,7 +16,8 @@ def default_kept(state: State, folder: str) -> int:
     if the latest one has left that log.
     """
     schedules = [*audited_schedules(state), *state.backup_schedule]
-    if not schedules and BACKUPS_CHOSEN in state.cluster_flags:
+    has_lost_records = len(state.audit) < state.audit.count
+    if not schedules and has_lost_records and BACKUPS_CHOSEN in state.cluster_flags:
         detail = "The number of backups that were kept before is not known. Give `keep`, or --keep."
         raise ApiError("invalid-body", detail, errors=[("/backups/keep", "is needed")])
     in_folder = [schedule for schedule in schedules if schedule.folder.rstrip("/") == folder.rstrip("/")]

@@ -67,6 +67,7 @@ async def test_invalid_backup_setting_is_rejected_with_json_pointer_to_field(
         ([{"keep": 365, "folder": "/elsewhere"}, None], 365),
         ([{"keep": 365}, {"keep": 3, "folder": "/elsewhere"}], 365),
         ([{"keep": 365}, {"keep": 40}, None], 40),
+        ([None], 28),
     ],
 )
 async def test_schedule_without_a_number_keeps_no_fewer_backups_than_before(node, earlier, kept):
