@@ -17,6 +17,7 @@ from deskraft.statemachine.booking.assignments import days
 from deskraft.statemachine.booking.assignments.model import Assignment, NewAssignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.keys import days_of
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space, seat_name
 from deskraft.statemachine.state import State
@@ -71,12 +72,13 @@ def check_booking(
         )
         raise row.error("", "booking-not-moved", detail, description)
     by_day = state.bookings.live_by_seat.get(seat_name(space_id, seat_id), {})
-    utc_days = days_of(start_cell, end_cell)
-    of_seat = [booking_id for day in utc_days for booking_id in by_day.get(day, ())]
+    start_days = days_of(start_cell - MAX_BOOKING_CELLS, end_cell)
+    of_seat = [booking_id for day in start_days for booking_id in by_day.get(day, ())]
     for booking in _overlapping(state, of_seat, start_cell, end_cell):
         raise taken_error(state, row, booking)
     if not user_id or state.spaces.is_room(space_id, seat_id):
         return
+    utc_days = days_of(start_cell, end_cell)
     of_user = [booking_id for day in utc_days for booking_id in state.bookings.live_on(user_id, day)]
     for booking in _overlapping(state, of_user, start_cell, end_cell):
         if not state.spaces.is_room(booking.space_id, booking.seat_id):

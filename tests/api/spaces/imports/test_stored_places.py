@@ -3,6 +3,7 @@
 import pytest
 
 from tests.api.support.imports import exported_rows, import_table, line_errors, questions, run_job
+from tests.api.support.paths import IMPORT
 
 BOTH = {"second-desk": "both"}
 ASKED = [("second-desk", ["both"])]
@@ -69,3 +70,14 @@ async def test_refusal_for_a_taken_desk_names_the_booking(node):
 async def test_heading_site_names_the_space(node):
     view = await import_table(node, "seats", "Site,Desk\nhq,Z1\n", dry=True)
     assert [column["field"] for column in view["reading"]["columns"]] == ["space", "seat"]
+
+
+async def test_refusal_names_a_booking_that_began_on_the_previous_utc_day(node):
+    async def evening(starts):
+        table = f"seat,starts,ends,login\nY1,2031-03-10 {starts},2031-03-10 23:00,admin\n"
+        body = {"what": "bookings", "space_id": "york", "csv": table}
+        return await (await node.post(IMPORT, body, await node.admin())).json()
+
+    assert (await evening("17:00"))["added"] == 1
+    (line,) = (await evening("22:00"))["lines"]
+    assert (line["code"], line["value"]) == ("seat-taken", "Desk Y1, 2031-03-10 17:00–23:00, admin")
