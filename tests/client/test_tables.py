@@ -128,6 +128,29 @@ def test_unclear_encoding_shows_names_and_is_asked_in_a_terminal_and_explained_t
     assert node.asked(IMPORT)[-1].body["answers"] == {"encoding": "windows-1250"}
 
 
+def test_table_of_closed_days_asks_for_its_encoding_and_then_its_next_question(
+    deskraft: Shell, node: FakeNode, tmp_path: Path, monkeypatch
+) -> None:
+    file = tmp_path / "a.csv"
+    file.write_text("first,reason\n2031-03-10,Dvořák\n", encoding="cp1250")
+    question = WRONG[0] | {
+        "code": "unclear-encoding",
+        "question": "encoding",
+        "choices": ["windows-1252", "windows-1250"],
+        "samples": ["Dvoøák", "Dvořák"],
+    }
+    later = WRONG[0] | {"question": "line-2", "choices": ["skip", "data"]}
+    refusals = [problem(422, "import-refused", lines=[line]) for line in (question, later)]
+    node.on(f"POST {HQ}/closures", *refusals, ok(space_change()))
+    monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.is_interactive", lambda: True)
+    result = deskraft("space", "closures", "hq", str(file), typed="windows-1250\nskip\n")
+    assert result.exit_code == 0 and "Dvořák" in result.stderr
+    assert node.asked(f"POST {HQ}/closures")[-1].body["answers"] == {
+        "encoding": "windows-1250",
+        "line-2": "skip",
+    }
+
+
 def test_export_writes_private_csv_with_bom_or_xlsx(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:
     node.on("GET /api/v1/admin/export", ok({"any": "thing"}))
     file = tmp_path / "b.csv"

@@ -24,7 +24,7 @@ _NO_CHARACTER_SETS = ("idna", "punycode", "unicode-escape", "raw-unicode-escape"
 _SAMPLE_CHARACTERS = 64 * 1024
 _NAME_CHARACTERS = 40  # The most characters of a name that the question quotes.
 _BINARY = re.compile("[\x00-\x08\x0e-\x19]")
-_CELL = re.compile(r'[^,;|"\t]+')
+_CELL = re.compile(r'[^,;|"<>\t]+')
 
 
 def decode(data: bytes, encoding: str = "", answer: str = "") -> tuple[str, str]:
@@ -102,5 +102,12 @@ def _first_and_last_name(text: str) -> str:
     heading, *rows = text.splitlines() or [""]
     lines = [row for row in rows if not row.isascii()] or [heading]
     cells = [cell for line in (lines[0], lines[-1]) for cell in _CELL.findall(line) if not cell.isascii()]
-    names = dict.fromkeys(shortened(cell.strip()[:_NAME_CHARACTERS]) for cell in cells[:1] + cells[-1:])
+    names = dict.fromkeys(_quoted(cell.strip()) for cell in cells[:1] + cells[-1:])
     return " … ".join(names)
+
+
+def _quoted(cell: str) -> str:
+    """Return a cell, or the part of a long one in which the encodings differ."""
+    first = next((at for at, character in enumerate(cell) if not character.isascii()), 0)
+    start = max(0, min(first - _NAME_CHARACTERS // 2, len(cell) - _NAME_CHARACTERS))
+    return shortened(cell[start : start + _NAME_CHARACTERS])

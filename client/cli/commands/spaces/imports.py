@@ -326,8 +326,8 @@ def closures(space_id: str, file: Path, open_closed: bool, **terms: Any) -> None
             return list(refused.problem.lines)
         return []
 
-    if table_reading.is_interactive():
-        options = table_reading.prompt_for_answers(context.run(questions), options)
+    while table_reading.is_interactive() and table_reading.can_prompt(lines := context.run(questions)):
+        options = table_reading.prompt_for_answers(lines, options)
     carry_out(
         lambda premises, how: premises.close_days(
             space_id, csv=data, options=options, open_closed=open_closed, **how

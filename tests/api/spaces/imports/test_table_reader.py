@@ -63,6 +63,20 @@ def test_other_encoding_is_a_question_that_shows_the_first_and_last_name(names, 
     assert names_in(data, answers={"encoding": encoding}) == names
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "<table><tr><td>login</td><td>name</td></tr><tr><td>ada</td><td>Věra Dvořáková</td></tr></table>",
+        "login;note\nada;" + "a long note, " * 9 + "x" * 50 + " Věra Dvořáková",
+    ],
+)
+def test_question_about_the_encoding_quotes_the_letters_that_differ(text):
+    with pytest.raises(LineError) as refusal:
+        read_table(text.encode("windows-1250"))
+    samples = dict(zip(refusal.value.choices, refusal.value.samples, strict=True))
+    assert samples["windows-1250"].endswith("Věra Dvořáková")
+
+
 def test_saved_answer_about_the_encoding_does_not_garble_a_later_unicode_file():
     assert names_in(list_of("Dvořák").encode(), answers={"encoding": "windows-1250"}) == ["Dvořák"]
 
