@@ -165,3 +165,32 @@ async def test_front_desk_that_was_reloaded_offline_returns_with_the_network(nod
     await page.unroute("**/staff.js")
     await page.context.set_offline(False)
     await expect(page.locator(".desk-sum")).to_be_visible()
+
+
+async def entrance_screen(node, open_page, root):
+    """Open an entrance screen at the address `root`, and wait until the service worker has cached it."""
+    made = await node.post("/api/v1/spaces/hq/kiosks", {"name": "Lobby"}, await node.admin())
+    route = (await made.json())["link"]["link"].partition("#")[2]
+    page = await open_page(f"{root}#{route}", service_workers="allow")
+    await expect(page.locator(".kiosk-now")).to_be_visible()
+    await installed(page)
+    return page
+
+
+@pytest.mark.parametrize("fault", ["stall", "cut"])
+async def test_entrance_screen_opens_when_the_rest_of_the_page_does_not_arrive(node, line, open_page, fault):
+    page = await entrance_screen(node, open_page, line.server.make_url("/"))
+    line.fault = fault
+    await page.reload()
+    await expect(page.locator("html")).to_have_attribute("data-kept", "")
+    await expect(page.locator(".kiosk-now")).to_be_visible()
+    await page.close()
+
+
+async def test_entrance_screen_that_was_reloaded_offline_returns_with_the_network(node, open_page):
+    page = await entrance_screen(node, open_page, node.client.make_url("/"))
+    await page.context.set_offline(True)
+    await page.reload()
+    await expect(page.locator(".kiosk [role=alert]")).to_be_visible()
+    await page.context.set_offline(False)
+    await expect(page.locator(".kiosk-now")).to_be_visible()
