@@ -32,6 +32,7 @@ from deskraft.statemachine.spaces.spaces.model import (
 from deskraft.statemachine.spaces.spaces.rules import FULL_TURN, affected_by_seat
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from deskraft.wire.names import NameIndex, Spellings, name_key, seat_ids_for
 from deskraft.wire.tables import RowView
 
@@ -147,7 +148,9 @@ def _confirm_zone_moves(
     """Ask before seats get other rules by changing their zone. Return the rules that follow a new zone name."""
     rows = {seat.label: row for row, seat in seats.values()}
     try:
-        plan = plan_zones(state, space.id, [seat for _, seat in seats.values()])
+        # An import is one command, which can carry rules only from version 11 on.
+        can_inherit = state.version >= SINCE["SeatsOfSpace.renaming"]
+        plan = plan_zones(state, space.id, [seat for _, seat in seats.values()], can_inherit=can_inherit)
     except ApiError as refusal:
         row = next(iter(rows.values()))
         ledger.errors.append(row.error("zone", refusal.code, f"a new zone {refusal.errors[0][1]}").view())

@@ -22,6 +22,7 @@ from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.serializers import etag
 from deskraft.api.spaces.spaces.closures import MAX_CHECKED_DAYS
 from deskraft.api.spaces.spaces.lookup import refuse_restored_namesakes
+from deskraft.api.spaces.spaces.renaming_steps import rename_in_steps
 from deskraft.api.spaces.spaces.schemas import SeatChangesBody, SpaceChangeBody
 from deskraft.api.spaces.spaces.side_effects import SideEffects, SpaceCommand, listed, of_seats, of_space
 from deskraft.statemachine import gates
@@ -100,7 +101,13 @@ async def change_or_preview(
         effects = change.effects
         return _confirmed(state, change)
 
-    outcome = await execute_resolved(context, body, resolve, "not-found")
+    renaming = None
+    if context.services.replica.state.version < SINCE["ZoneRenaming"]:
+        renaming = _valid_renaming(context.services.replica.state, resolve)
+    if renaming is None:
+        outcome = await execute_resolved(context, body, resolve, "not-found")
+    else:
+        outcome = await rename_in_steps(context, body, renaming)
     state = context.services.replica.state
     if outcome.code == "affected-changed":
         command = make(state)
@@ -109,6 +116,19 @@ async def change_or_preview(
         raise _consent_error(state, change)
     view = amend(await effects.added_to(change_view(context, outcome), state))
     return change_response(view, status)
+
+
+def _valid_renaming(state: State, resolve: Make) -> PutSeat | ChangeSeats | None:
+    """Return the command if it renames a zone. Raises `ApiError` if the state machine would refuse it after the first step."""
+    try:
+        command = resolve(state)
+    except ApiError:
+        return None  # The usual path raises the error again, unless the request is a retry.
+    if not isinstance(command, PutSeat | ChangeSeats) or command.renaming is None:
+        return None
+    if isinstance(command, ChangeSeats) and (code := check_seat_changes(state, command)) is not None:
+        raise ApiError(code)
+    return command
 
 
 def _is_admin(context: RequestContext, state: State) -> bool:
@@ -137,7 +157,8 @@ def _confirmed(state: State, change: _Change) -> SpaceCommand:
     The consent has a `Review` if finding or resolving the affected bookings is too much work for one log entry.
     """
     command, touched, consent = change.command, change.touched, change.command.consent
-    if change.effects.ended or change.effects.zone_moves:
+    is_renaming = not isinstance(command, ReviseSpace) and command.renaming is not None
+    if change.effects.ended or change.effects.zone_moves or is_renaming:
         if consent.token != change.token:
             raise _consent_error(state, change)
         checks_desks = state.version >= gates.DESK_ENDS_BY_CONSENT

@@ -18,7 +18,6 @@ from deskraft.statemachine.limits import MAX_ZONES
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, SpaceRules, ZoneRenaming, ZoneRules
 from deskraft.statemachine.spaces.spaces.rules import live_bookings_of_seat, rules_of
 from deskraft.statemachine.state import State
-from deskraft.statemachine.versions import SINCE
 from deskraft.wire.names import Spellings
 from deskraft.wire.problems import ZoneMoveView
 
@@ -64,10 +63,12 @@ def plan_zones(
     seats: Sequence[SeatDetails],
     deleted: Collection[str] = (),
     preferred: str | None = None,
+    *,
+    can_inherit: bool = True,
 ) -> ZonePlan:
     """Plan the zones for these new and changed seats. `preferred` is the zone whose rules a shared new name gets.
 
-    Before rules version 11, no rules can follow a name, so a new name is a zone without rules. Raises `ApiError`.
+    Without `can_inherit`, a new name is a zone without rules. Raises `ApiError`.
     """
     ruled = {zone.zone: zone for zone in rules_of(state, space_id).zones}
     before = _zones_by_seat(state, space_id) if ruled else {}
@@ -76,7 +77,6 @@ def plan_zones(
         if before.get(seat.seat_id, seat.zone) != seat.zone:
             arriving.setdefault(seat.zone, {}).setdefault(before[seat.seat_id], []).append(seat.label)
     existing = {"", *ruled, *before.values()}
-    can_inherit = state.version >= SINCE["ZoneRenaming"]
     inherited: list[ZoneRules] = []
     renamed: set[str] = set()
     moves: list[ZoneMoveView] = []

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.booking.assignments import ending as assignments
@@ -71,7 +72,9 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     parts = [f"{len(seats)} {action}" for action, seats in counts.items() if seats]
     detail = ", ".join(filter(None, (*parts, spaces.describe(affected, cancelled, command.consent.reason))))
     audit.record(tables, context.index, position, actor, "seats-changed", before.id, detail)
-    change = SpaceChange(before.id, "", context.revision, affected, cancelled)
+    is_stored_revision = tables.version >= gates.SEAT_CHANGES_RETURN_REVISION
+    revision = tables.spaces.by_id[before.id].revision if is_stored_revision else context.revision
+    change = SpaceChange(before.id, "", revision, affected, cancelled)
     return Outcome("ok", context.index, position, change)
 
 

@@ -421,6 +421,24 @@ async def test_user_is_emailed_when_staff_change_their_desk_assignment(
         assert expected in mail.body("plain")
 
 
+async def test_holder_gets_one_email_about_a_closure(office: FixedDeskOffice) -> None:
+    node, state = office.node, office.node.replica.state
+    settings = Notifications(
+        office.body["user_id"], "alice@example.org", "ru", ("affected",), 0, True, 0, 0, "1.0"
+    )
+    state.notifications.put_settings(settings)
+    await office.assign()
+    closure = {"first": TUESDAY, "last": WEDNESDAY, "reason": "Ремонт"}
+    await expect_ok(await node.post(HQ + "/days", closure, await node.admin()))
+    async with mail_server() as server:
+        transport = MailTransport("demo", Smtp("127.0.0.1", server.port, "none", "desk@example.org"), SECRET)
+        for index, position, event in state.feed.after((0, 0), 1_000):
+            if transport.wants(SINK, (index, position), event, state):
+                await transport.deliver(Delivery(SINK, (index, position), event, {}, 1, state.now_ms, state))
+    (mail,) = server.received
+    assert "Закрыто" in mail.body("plain") and "Ремонт" in mail.body("plain")
+
+
 async def test_calendar_feeds_include_fixed_desk_days(office: FixedDeskOffice) -> None:
     node = office.node
     own = await calendar_path(node, office.alice)

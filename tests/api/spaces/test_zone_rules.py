@@ -90,7 +90,11 @@ async def test_open_desk_joins_a_zone_with_rules_without_consent(node):
 
 
 @pytest.mark.parametrize(("choice", "groups"), [({}, ()), ({"rules_of": "room"}, ("acme",))])
-async def test_one_new_name_for_different_rules_needs_consent_that_says_whose_it_gets(node, choice, groups):
+@pytest.mark.parametrize("version", [10, 11])
+async def test_one_new_name_for_different_rules_needs_consent_that_says_whose_it_gets(
+    node, choice, groups, version
+):
+    node.replica.state.version = version
     admin = await arrange(node, {"A1": "Room", "A2": "Lab"}, {"Room": RESERVED, "Lab": APPROVED})
     body = moves(A1="Both", A2="both") | choice
     await expect_problem(await node.post(CHANGES, body, admin), 409, "affected-changed")
@@ -132,12 +136,21 @@ async def test_reserving_a_zone_lists_the_bookings_of_outsiders_and_keeps_them(n
     assert node.replica.state.bookings.by_id[outsider["id"]].status == "confirmed"
 
 
-async def test_rename_needs_consent_while_the_cluster_cannot_move_rules(node):
+async def test_import_asks_before_a_rename_while_the_cluster_cannot_move_rules(node):
     node.replica.state.version = 10
+    await arrange(node, {"A1": "Room"}, {"Room": RESERVED})
+    assert line_errors(await import_table(node, "seats", "Desk,Zone\nA1,East")) == [(2, "loses-zone-rules")]
+
+
+@pytest.mark.parametrize("version", [10, 11])
+async def test_rename_returns_the_spaces_revision_and_is_applied_once(node, version):
+    node.replica.state.version = version
     admin = await arrange(node, {"A1": "Room"}, {"Room": RESERVED})
-    refusal = await expect_problem(await node.post(CHANGES, moves(A1="East"), admin), 409, "affected-changed")
-    consent = {"affected_token": refusal["affected"]["token"]}
-    await expect_ok(await node.post(CHANGES, moves(A1="East") | consent, admin))
+    spaces = node.replica.state.spaces.by_id
+    headers = {"If-Match": f'"{spaces["hq"].revision}"', "Idempotency-Key": "rename-the-room-1"}
+    change = await expect_ok(await node.patch(f"{HQ}/seats/A1", {"zone": "East"}, admin, **headers))
+    await expect_ok(await node.patch(f"{HQ}/seats/A1", {"zone": "East"}, admin, **headers))
+    assert (change["revision"], stored(node)) == (spaces["hq"].revision, {"East": ("acme",)})
 
 
 async def test_retired_desk_whose_name_is_taken_returns_only_under_another_name(node):

@@ -7,6 +7,7 @@ import pytest
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.assignments.model import AssignmentAffected
 from deskraft.statemachine.booking.bookings.model import BookingAffected
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
     ChangeConsent,
@@ -14,6 +15,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     Policy,
     PutSeat,
     SeatDetails,
+    SpaceChange,
     SpecialDays,
     ZoneRenaming,
     ZoneRules,
@@ -81,3 +83,12 @@ def test_rules_that_follow_a_zones_name_are_validated(zone: ZoneRules, code: str
     world = office_at(11)
     revision, seat = world.state.spaces.by_id["hq"].revision, SeatDetails("hq", "A1", "A1", "new")
     assert world.admin(PutSeat(revision, False, seat, NO_CONSENT, ZoneRenaming((zone,), ()))).code == code
+
+
+@pytest.mark.parametrize("version", [10, 11])
+def test_change_of_many_seats_returns_the_spaces_revision_from_rules_version_11(version: int) -> None:
+    world, seat = office_at(version), SeatDetails("hq", "A1", "Corner")
+    spaces = world.state.spaces.by_id
+    change = world.admin(ChangeSeats("hq", spaces["hq"].revision, (), (seat,), (), NO_CONSENT)).result
+    assert isinstance(change, SpaceChange)
+    assert (change.revision == spaces["hq"].revision) == (version == 11)
