@@ -16,7 +16,8 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterator, Sequence
-from itertools import accumulate, chain, islice
+from itertools import accumulate, chain, compress, islice
+from operator import not_
 from typing import Generic, TypeVar
 
 T = TypeVar("T")
@@ -227,8 +228,8 @@ class View(Generic[T]):
         """
         items: Iterator[T] = chain.from_iterable(self._chunks())
         if self._gone:
-            gone = self._gone
-            items = (item for item in items if id(item) not in gone)
+            are_gone = map(self._gone.__contains__, map(id, chain.from_iterable(self._chunks())))
+            items = compress(items, map(not_, are_gone))
         while run := list(islice(items, size or RUN_ITEMS)):
             yield run
 

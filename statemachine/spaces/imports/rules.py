@@ -24,6 +24,7 @@ from deskraft.statemachine.accounts.addresses import is_given_up
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.choices.rules import give_defaults
 from deskraft.statemachine.accounts.departures import rules as departures
+from deskraft.statemachine.accounts.departures.model import Leaving
 from deskraft.statemachine.accounts.groups.model import Group, GroupsChanged, GroupSet
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users import rules as users
@@ -111,7 +112,7 @@ def import_people(
         and len(person.display_name) <= MAX_DISPLAY_NAME_CHARS
         and list(person.groups) == sorted(set(person.groups))
         and _is_listing_valid(tables, person)
-        and _is_leaving_valid(person)
+        and (person.leaving is None or _is_leaving_valid(person, person.leaving))
         for person in people
     ):
         return context.refuse("malformed")
@@ -206,10 +207,7 @@ def _has_own_id(tables: Tables, person: NewPerson) -> bool:
     return person.user_id not in tables.accounts.users
 
 
-def _is_leaving_valid(person: NewPerson) -> bool:
-    leaving = person.leaving
-    if leaving is None:
-        return True
+def _is_leaving_valid(person: NewPerson, leaving: Leaving) -> bool:
     is_consistent = person.blocked or not leaving.has_ended
     return person.listing is not None and is_consistent and departures.is_last_day_valid(leaving.last_day)
 
