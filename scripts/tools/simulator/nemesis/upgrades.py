@@ -44,6 +44,7 @@ NEWS = (
     "AccountStatus.listing",
     "NewPerson.listing",
     "NewPerson.address_from",
+    "NewPerson.leaving",
 )
 BACK_SHARE = 0.4  # The probability that an already upgraded member is rolled back when picked.
 ALL_BY = 0.8  # All members are upgraded by this fraction of the fault phase.
