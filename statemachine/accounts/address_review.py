@@ -1,6 +1,7 @@
 """The step into rules version 11: pause the addresses that earlier rules left trusted, and turn on the usual topics.
 
 A timer takes the step in parts, each within the work budget. It reads the audit log for returns, and then every user.
+That walk also stores the flat rates that earlier leavers had.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, AccountStatus
+from deskraft.statemachine.booking.past.recording import presume_terms
 from deskraft.statemachine.delivery.notifications.model import USUAL_KINDS, AddressReview, Notifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.registry import timer_handler
@@ -23,8 +25,6 @@ _LAST_POSITION = 2**31  # Follows every event of a log entry.
 
 def begin(tables: Tables, context: ApplyContext) -> None:
     """Start the step. A small cluster finishes it in this entry."""
-    if not tables.notifications.settings:
-        return
     tables.notifications.put_review(AddressReview(1, tables.audit.count))
     for _ in range(2):  # One part of the audit log, and one of the users.
         review_next(tables, context, "")
@@ -57,6 +57,7 @@ def _review_users(tables: Tables, context: ApplyContext, review: AddressReview) 
     user_ids = tables.accounts.user_ids.slice(review.user_position, USERS_PER_PART)
     for user_id in user_ids:
         context.work += 1
+        presume_terms(tables, context, user_id)
         if user_id in tables.notifications.settings:
             context.work += addresses.PAUSE_WORK
             _review_address(tables, context, user_id)

@@ -158,7 +158,9 @@ def test_user_block_can_cancel_future_bookings(deskraft: Shell, node: FakeNode) 
     node.on("GET /api/v1/assignments", ok({"items": [FIXED_DESK]}))
     node.on("DELETE /api/v1/spaces/hq/assignments/f1", ok({}))
     result = deskraft("user", "block", "annie", "--cancel-bookings")
-    assert result.exit_code == 0 and "Bookings cancelled: 1. Fixed desks ended: 1." in result.stdout, result.output
+    assert result.exit_code == 0 and "Bookings cancelled: 1. Fixed desks ended: 1." in result.stdout, (
+        result.output
+    )
     assert len(node.asked("POST /api/v1/bookings/b-1/cancel")) == 1
 
 

@@ -36,13 +36,14 @@ _OWN_LIMITS = GroupPricing("", passes_required=False)
 
 
 class FeesTally:
-    """The flat rates and fixed desks of some spaces, by user id."""
+    """The flat rates and fixed desks of some spaces, by user id. `payer_ids` are the users who get a row for them."""
 
     def __init__(self, state: State, spans: Sequence[Span]) -> None:
         self._state = state
         self._spans = spans
         self.flat_rates: dict[str, list[FlatRateView]] = defaultdict(list)
         self.fixed_desks: dict[str, list[FixedDeskPeriodView]] = defaultdict(list)
+        self.payer_ids: set[str] = set()
 
     async def count(self) -> None:
         """Collect the fixed desks and the flat rates that overlap the spans."""
@@ -53,6 +54,7 @@ class FeesTally:
             async for desk in paced(desks):
                 if view := self._fixed_desk(counted_desk(self._state, desk), span, offsets):
                     self.fixed_desks[desk.user_id].append(view)
+                    self.payer_ids.add(desk.user_id)
             if pricings := self._pricings(span):
                 all_terms = all_terms or await self._all_terms()
                 await self._count_flat_rates(span, pricings, all_terms)
@@ -107,9 +109,10 @@ class FeesTally:
                 last = min(last, self._state.departures.last_day_of(row.user_id) or last)
                 if first <= last:
                     rate = FlatRateView(space_id, self._group_view(group), _iso(first), _iso(last))
-                    _append(
-                        self.flat_rates[row.user_id if end > named_from else ERASED], rate, _iso(first - 1)
-                    )
+                    user_id = row.user_id if end > named_from else ERASED
+                    _append(self.flat_rates[user_id], rate, _iso(first - 1))
+                    if not row.is_presumed:
+                        self.payer_ids.add(user_id)
 
     def _group_view(self, group: GroupPricing) -> GroupNameView | None:
         if group is _OWN_LIMITS:

@@ -115,7 +115,7 @@ async def _total_and_rows(
         items[holder] += account_sales
         for sale in account_sales:
             merged[holder].sold[sale.kind, sale.unit] += sale.amount
-    async for user_id in paced([*fees.flat_rates, *fees.fixed_desks]):
+    async for user_id in paced(fees.payer_ids):
         merged.setdefault(_user(state, user_id), Usage())
     rows = []
     async for person, usage in paced(merged.items()):

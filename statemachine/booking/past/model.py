@@ -58,13 +58,18 @@ class SeatState(Record, frozen=True):
 
 
 class PastTerms(Record, frozen=True):
-    """A user's terms from `since_cell` on. `user_id` is ERASED after erasure or the retention period."""
+    """A user's terms from `since_cell` on. `user_id` is ERASED after erasure or the retention period.
+
+    `is_presumed`: the user had left before terms were stored. Nothing shows since when these applied, so they give
+    the user no row in a report.
+    """
 
     number: int
     user_id: str
     since_cell: int
     until_cell: int
     terms: Terms
+    is_presumed: bool = False
 
 
 class PastPricing(Record, frozen=True):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import encode_batch
 from tests.api.support.accounts import erase_account
 from tests.api.support.passes import change_seats, change_space, close_day
@@ -116,6 +117,40 @@ async def test_flat_rate_loses_its_member_after_the_retention_period(office):
     replica.state.apply(replica.state.index + 1, encode_batch(replica.now_ms(), []))
     assert await fees(office, NOVEMBER) == {"": [("11-22", "11-24")]}
     assert not replica.state.past.terms.of(office.alice_id)
+
+
+@pytest.fixture
+def version_10(replica):
+    replica.state.version = 10
+
+
+async def block_both_and_upgrade(office):
+    """Both members have a flat rate until their block on 10 December. Only Alice has booked."""
+    await office.set(group_policies=TEAM_IS_FLAT)
+    await office.book(1)
+    await office.book(10)
+    await go_to(office, 18)
+    for user_id in (office.alice_id, office.bob_id):
+        await act(office, f"/api/v1/admin/users/{user_id}/block")
+    await go_to(office, 25)
+    terms = {"scope": "upgrade:", "key": None, "fingerprint": b"", "session_id": "", "timeout_seconds": 1}
+    assert (await office.node.replica.execute(RaiseVersion(11), **terms)).ok
+
+
+@pytest.mark.usefixtures("version_10")
+async def test_member_who_was_blocked_before_the_upgrade_keeps_the_flat_rate_until_the_block(office):
+    await block_both_and_upgrade(office)
+    assert await fees(office, NOVEMBER) == {"alice": [("11-22", "11-30")]}
+    assert await fees(office, DECEMBER) == {"alice": [("12-01", "12-09")]}
+
+
+@pytest.mark.usefixtures("version_10")
+async def test_return_after_the_upgrade_leaves_the_earlier_flat_rate_as_it_was(office):
+    await block_both_and_upgrade(office)
+    await go_to(office, 28)
+    await act_on_alice(office, "unblock")
+    assert await fees(office, NOVEMBER) == {"alice": [("11-22", "11-30")]}
+    assert await fees(office, DECEMBER) == {"alice": [("12-01", "12-09"), ("12-20", "12-31")]}
 
 
 async def test_hand_over_leaves_a_fixed_desks_past_with_its_holder(office):
