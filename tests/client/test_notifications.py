@@ -90,7 +90,8 @@ def test_confirm_sends_code_and_fails_on_wrong_code(deskraft: Shell, node: FakeN
     assert deskraft("notifications", "confirm", "00000-00000").exit_code == 1
 
 
-def test_notifications_off_clears_address_and_reminder(deskraft: Shell, node: FakeNode) -> None:
+def test_notifications_off_clears_only_the_address(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"PUT {ME}", ok({**NOW, "address": None}))
     assert deskraft("notifications", "off").stdout.startswith("Email notifications are off.")
-    assert sent(node)["address"] is None and sent(node)["remind_minutes"] == 0
+    assert sent(node)["address"] is None
+    assert all(sent(node)[name] == NOW[name] for name in ("language", "kinds", "remind_minutes"))
