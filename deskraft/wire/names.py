@@ -99,6 +99,12 @@ class Spellings:
         self._exact = set(names)
         self._by_key = {_words(name): name for name in names}
 
+    @classmethod
+    def of_zones(cls, with_seats: Sequence[str], with_rules: Sequence[str]) -> Spellings:
+        """Return the spellings of a space's zones. A name with seats outranks one without, and then a name with rules."""
+        seated = set(with_seats)
+        return cls([*with_rules, *with_seats, *(name for name in with_rules if name in seated)])
+
     def of(self, typed: str) -> str:
         """Return the existing spelling. A new name is trimmed, and is the existing spelling from then on."""
         return typed if typed in self._exact else self._by_key.setdefault(_words(typed), typed.strip())

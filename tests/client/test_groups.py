@@ -82,6 +82,13 @@ def test_zone_keeps_the_options_that_were_not_given(deskraft: Shell, node: FakeN
     assert sent == [[attic | {"approval_minutes": 5}], [attic | {"hidden": False}]]
 
 
+def test_zone_gets_rules_although_an_older_rule_has_another_spelling(deskraft: Shell, node: FakeNode) -> None:
+    node.on(f"GET {HQ}", ok({**MANAGED, "space": {**SPACE, "zones": ["Attic"], "zone_rules": [ATTIC]}}))
+    node.on(f"PATCH {HQ}", ok(space_change()))
+    stdout_of(deskraft("space", "zone", "hq", "Attic", "--group", "founders"))
+    assert [rule["zone"] for rule in node.asked(f"PATCH {HQ}")[0].body["zone_rules"]] == ["attic", "Attic"]
+
+
 def test_retention_period_is_set_per_space_not_per_group(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
     node.on(f"PATCH {HQ}", ok(space_change()))

@@ -23,9 +23,9 @@ from deskraft.wire.problems import ZoneMoveView
 
 
 def zone_spellings(state: State, space_id: str) -> Spellings:
-    """Return the spellings of a space's zones. A zone with rules outranks a stray spelling of its name."""
+    """Return the spellings of a space's zones."""
     ruled = [zone.zone for zone in rules_of(state, space_id).zones]
-    return Spellings([*_zones_by_seat(state, space_id).values(), *ruled])
+    return Spellings.of_zones(list(_zones_by_seat(state, space_id).values()), ruled)
 
 
 def with_known_zones(state: State, rules: SpaceRules) -> SpaceRules:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from tests.api.conftest import Node, expect_problem
 from tests.api.support.accounts import id_of
@@ -121,6 +122,14 @@ async def test_typed_zone_names_get_the_existing_spelling(node):
     assert [seat["id"] for seat in day["seats"]] == ["A1", "N1"]
     twice = [{"zone": zone} | RESERVED for zone in ("Acme Suite", "acme suite")]
     await expect_problem(await node.patch(HQ, {"zone_rules": twice}, admin), 422, "invalid-body")
+
+
+async def test_typed_name_means_the_zone_with_seats_and_not_an_older_rule_without_any(node):
+    admin = await arrange(node, {"A1": "Hall"}, {"loft": RESERVED})
+    state = node.replica.state
+    state.put_seat_details(replace(state.spaces.details_of("hq", "A1"), zone="Loft"))
+    await expect_ok(await node.patch(HQ, {"zone_rules": [{"zone": "LOFT"} | RESERVED]}, admin))
+    assert stored(node) == {"Loft": ("acme",)}
 
 
 async def test_reserving_a_zone_lists_the_bookings_of_outsiders_and_keeps_them(node):

@@ -48,7 +48,11 @@ async def revise_list(
     client: Client, space_id: str, name: str, change: Callable[[list[Json]], list[Json]]
 ) -> SpaceChange:
     """Replace a space's list `name` with the result of `change`, unless the space has changed meanwhile."""
+    return await revise_space(client, space_id, lambda space: {name: change(space.get(name, []))})
+
+
+async def revise_space(client: Client, space_id: str, body_of: Callable[[Json], Json]) -> SpaceChange:
+    """Send the change that `body_of` makes from the stored space, unless the space has changed meanwhile."""
     path = f"/api/v1/admin/spaces/{quote(space_id, safe='')}"
     space = (await client.send("GET", path, None, Json))["space"]
-    body = {name: change(space.get(name, []))}
-    return await client.send("PATCH", path, body, SpaceChange, if_match=space["revision"])
+    return await client.send("PATCH", path, body_of(space), SpaceChange, if_match=space["revision"])

@@ -9,7 +9,7 @@ import click
 from deskraft.client.admin.admin_spaces import SpaceChange
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
-from deskraft.client.cli.commands.spaces.write_back import Json, revise_list, without_unset
+from deskraft.client.cli.commands.spaces.write_back import Json, revise_space, without_unset
 from deskraft.client.models import ZoneRules
 from deskraft.wire.names import Spellings
 
@@ -71,12 +71,13 @@ def zone(
         )
     rule: Json = {}
 
-    def change(stored: list[Json]) -> list[Json]:
+    def change(space: Json) -> Json:
         nonlocal rule
+        stored = space["zone_rules"]
         rules = {
             each["zone"]: each | {"groups": [group["id"] for group in each["groups"]]} for each in stored
         }
-        zone_name = Spellings(list(rules)).of(name)
+        zone_name = Spellings.of_zones(space["zones"], list(rules)).of(name)
         before = rules.pop(
             zone_name, {"zone": zone_name, "groups": [], "release_minutes": 0, "hidden": False}
         )
@@ -85,10 +86,11 @@ def zone(
             rules[zone_name] = rule
         elif any(changes.values()):
             raise click.UsageError("--hidden and --release-minutes are for a reserved zone: give --group too")
-        return [without_unset(each, "approval_minutes", "passes_required") for each in rules.values()]
+        entries = [without_unset(each, "approval_minutes", "passes_required") for each in rules.values()]
+        return {"zone_rules": entries}
 
     async def work(client: Client) -> SpaceChange:
-        return await revise_list(client, space_id, "zone_rules", change)
+        return await revise_space(client, space_id, change)
 
     revised = context.run(work, explain)
     audience = f"for {', '.join(rule['groups'])}" if rule.get("groups") else "for all users"
