@@ -124,22 +124,24 @@ def _of_space(
                 )
     if namesakes:
         ledger.warnings.append(_namesakes_warning(namesakes).view())
-    _confirm_ended_desks(state, space, seats, ledger)
+    ending = _confirm_ended_desks(state, space, seats, ledger)
     renaming = _confirm_zone_moves(state, space, seats, ledger)
-    return SeatsOfSpace(space.id, space.revision, tuple(seat for _, seat in seats.values()), renaming)
+    return SeatsOfSpace(space.id, space.revision, tuple(seat for _, seat in seats.values()), renaming, ending)
 
 
 def _confirm_ended_desks(
     state: State, space: Space, seats: dict[str, tuple[Row, SeatDetails]], ledger: Ledger
-) -> None:
-    """Ask before a desk that is somebody's fixed desk becomes a room."""
-    for desk in ended_by(state, space.id, [seat for _, seat in seats.values()]):
+) -> tuple[str, ...]:
+    """Ask before a desk that is somebody's fixed desk becomes a room. Return the ids that the command must name."""
+    desks = ended_by(state, space.id, [seat for _, seat in seats.values()])
+    for desk in desks:
         row, seat = seats[desk.seat_id]
         if row.answer("fixed-desks") != "end":
             holder = state.accounts.users[desk.user_id].login
             detail = f"{seat.label} becomes a room, which ends the fixed desk of {holder} permanently"
             error = row.error("kind", "ends-fixed-desk", detail, f"{seat.label} ({holder})")
             ledger.errors.append(error.asking("fixed-desks", "end").view())
+    return tuple(desk.id for desk in desks) if state.version >= SINCE["SeatsOfSpace.ending"] else ()
 
 
 def _confirm_zone_moves(

@@ -21,12 +21,16 @@ class Imported(Record, frozen=True, tag="imported"):
 
 
 class SeatsOfSpace(Record, frozen=True):
-    """The new state of some seats of a space, computed from the space's revision `base_revision`."""
+    """The new state of some seats of a space, computed from the space's revision `base_revision`.
+
+    `ending` has the ids of the fixed desks whose end the administrator has confirmed.
+    """
 
     space_id: str
     base_revision: str
     seats: tuple[SeatDetails, ...]
     renaming: ZoneRenaming | None = None
+    ending: tuple[str, ...] = ()
 
 
 class NewPerson(Record, frozen=True):

@@ -43,6 +43,7 @@ from deskraft.statemachine.booking.rooms import importing as rooms
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.delivery.address_consent.rules import is_address
 from deskraft.statemachine.limits import (
+    MAX_ASSIGNMENTS_PER_SPACE,
     MAX_DISPLAY_NAME_CHARS,
     MAX_EMPLOYEE_ID_CHARS,
     MAX_GROUP_MEMBERS,
@@ -74,7 +75,13 @@ from deskraft.statemachine.spaces.imports.model import (
 )
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, seat_name
-from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_valid, freed_by, rules_of
+from deskraft.statemachine.spaces.spaces.rules import (
+    affected_by_seat,
+    are_details_valid,
+    desks_to_confirm,
+    freed_by,
+    rules_of,
+)
 from deskraft.statemachine.spaces.spaces.seat_fields import are_values_valid
 from deskraft.statemachine.spaces.spaces.zones import is_renaming_valid, renamed
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -337,8 +344,14 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         rules = rules_of(tables, space.id)
         if not all(are_values_valid(rules.seat_fields, details.values) for details in part.seats):
             return context.refuse("malformed")
-        if not is_renaming_valid(tables, rules, part.renaming):
+        if (
+            not is_renaming_valid(tables, rules, part.renaming)
+            or len(part.ending) > MAX_ASSIGNMENTS_PER_SPACE
+        ):
             return context.refuse("malformed")
+        # A new assignment does not change the space's revision.
+        if not {desk.id for desk in desks_to_confirm(tables, space.id, part.seats)} <= set(part.ending):
+            return context.refuse("rules-changed")
     results = check_seat_rows(tables, command)
     position = len(context.events)
     if not summary(results).refused:

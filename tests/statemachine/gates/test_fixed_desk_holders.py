@@ -7,6 +7,7 @@ import pytest
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.assignments.model import AssignmentAffected
 from deskraft.statemachine.booking.bookings.model import BookingAffected
+from deskraft.statemachine.spaces.imports.model import ImportSeats, SeatsOfSpace
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,
@@ -45,6 +46,20 @@ def test_retiring_a_fixed_desk_needs_consent_from_rules_version_11(version: int)
     if version == 11:
         assert world.holds(FREE_CELL + 600)
         outcome = world.seat(consent=ChangeConsent(affected(outcome).token, "keep", ""), retired=True)
+    assert outcome.ok and not world.holds(FREE_CELL + 600)
+
+
+@pytest.mark.parametrize("version", [10, 11])
+def test_import_ends_only_the_fixed_desks_that_it_names_from_rules_version_11(version: int) -> None:
+    world = office_at(version)
+    assert world.assign() == "ok"
+    (desk,) = world.state.assignments.of_space("hq")
+    room = SeatDetails("hq", desk.seat_id, "Room", kind="room", capacity=4)
+    part = "hq", world.state.spaces.by_id["hq"].revision, (room,)
+    outcome = world.admin(ImportSeats((SeatsOfSpace(*part),)))
+    if version == 11:
+        assert outcome.code == "rules-changed" and world.holds(FREE_CELL + 600)
+        outcome = world.admin(ImportSeats((SeatsOfSpace(*part, ending=(desk.id,)),)))
     assert outcome.ok and not world.holds(FREE_CELL + 600)
 
 
