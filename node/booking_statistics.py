@@ -39,7 +39,7 @@ from deskraft.node.leavers_in_reports import counted_booking, counted_desk
 from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
 from deskraft.node.seat_usage import read_usage, runs_of, sliced
 from deskraft.node.space_past import SpacePast
-from deskraft.node.time_zones import zone_of
+from deskraft.node.time_zones import offsets_around, zone_of
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive.rows import segment_of
 from deskraft.statemachine.archive.sweep import cutoff_cell
@@ -326,7 +326,8 @@ async def _add_fixed_desks(
     ]
     if not desks:
         return
-    offsets, months = store.zones[space.id].offsets, state.spaces.rules[space.id].keep_history_months
+    offsets = offsets_around(space.timezone, span.start_cell, span.end_cell)
+    months = state.spaces.rules[space.id].keep_history_months
     unavailable = {
         desk.seat_id: taken[desk.seat_id] | past.lost(desk.seat_id) async for desk in sliced(desks)
     }

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.departures.dates import is_held
+from deskraft.statemachine.booking.assignments.days import Period
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.cancellation import annulled
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
@@ -53,9 +54,9 @@ def counted_desk(state: State, desk: Assignment) -> Assignment:
     return replace(desk, last_day=last_day) if 0 < last_day < desk.last_day else desk
 
 
-def fixed_cells(state: State, space_id: str, seat_id: str, start_cell: int, end_cell: int) -> int:
-    """Return the bitmap of the cells in which a seat counts as a fixed desk. Bit 0 is `start_cell`."""
+def fixed_cells(state: State, space_id: str, seat_id: str, period: Period) -> int:
+    """Return the bitmap of the cells in which a seat counts as a fixed desk. Bit 0 is the period's first cell."""
     bits = 0
-    for desk in state.assignments.reaching(space_id, seat_id, start_cell):
-        bits |= state.assignments.period(space_id, start_cell, end_cell).held_by(counted_desk(state, desk))
+    for desk in state.assignments.reaching(space_id, seat_id, period.start_cell):
+        bits |= period.held_by(counted_desk(state, desk))
     return bits

@@ -96,6 +96,8 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
             (space, await tally_of(state, archive, space, first, days, hourly=hourly, rooms=rooms))
             async for space in paced(spaces, 1)
         ]
+        if "space_id" not in query:
+            tallies = [(space, tally) for space, tally in tallies if _existed(state, space, last, tally)]
         total = _sum([tally.all for _, tally in tallies])
         if by == "group":
             span = span_of(spaces[0], first, last, rooms=rooms)
@@ -151,6 +153,12 @@ def _chosen(state: State, space_id: str | None, by: str) -> list[Space]:
     if space is None:
         raise ApiError("unknown-space")
     return [space]
+
+
+def _existed(state: State, space: Space, last: date, tally: Tally) -> bool:
+    """Return whether a space was created by the end of a date, or imported bookings show that it was in use."""
+    created_cell = state.past.created.get(space.id, 0)
+    return bool(tally.all.taken_minutes) or created_cell < span_of(space, last, last).end_cell
 
 
 def _rows(state: State, tallies: list[tuple[Space, Tally]], first: date, by: str) -> list[OccupancyRowView]:

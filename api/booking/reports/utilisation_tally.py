@@ -23,6 +23,8 @@ from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.leavers_in_reports import fixed_cells
 from deskraft.node.seat_usage import range_bits, read_usage, sliced
 from deskraft.node.space_past import SpacePast
+from deskraft.node.time_zones import offsets_around
+from deskraft.statemachine.booking.assignments.days import Period
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -116,10 +118,11 @@ async def tally_of(
     booked, used = await read_usage(
         state, archive, space.id, (start, end), booked_seats=seat_ids, used_seats=seat_ids
     )
+    local_days = Period(offsets_around(space.timezone, start, end), start, end)
     taken, free_to_take = _Sums([]), _Sums([])
     async for seat_id in sliced(seat_ids):
         usable = ~past.lost(seat_id)
-        fixed = fixed_cells(state, space.id, seat_id, start, end) & past.opened
+        fixed = fixed_cells(state, space.id, seat_id, local_days) & past.opened
         # The bitmaps total megabytes, so pop them to free the memory incrementally.
         occupied = booked.pop(seat_id) | used.pop(seat_id) | fixed
         for period in past.seats[seat_id]:

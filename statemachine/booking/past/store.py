@@ -146,6 +146,7 @@ class PastStore:
         self.openings = Log[PastOpening](attrgetter("space_id"), MAX_PAST_SPACE_ROWS)
         self.seats = Log[PastSeat](attrgetter("space_id", "seat_id"), MAX_PAST_ROWS)
         self.terms_since: dict[str, int] = {}  # The cell of the last change of each user's terms.
+        self.created: dict[str, int] = {}  # The cell in which each space was created, where that is known.
         self.swept = 0  # The number of the last terms that the running retention sweep has examined.
         # Derived: for each group, how many current and earlier pricings of each space name it.
         self.priced_in: dict[str, Counter[str]] = {}
@@ -176,7 +177,8 @@ class PastStore:
                 del self.seat_ids[evicted.space_id]
 
     def drop_space(self, space_id: str) -> None:
-        """Delete the earlier pricing of a space that was never booked. Such a space has no other rows."""
+        """Delete the creation and the earlier pricing of a space that was never booked. It has no other rows."""
+        self.created.pop(space_id, None)
         for row in list(self.pricings.of(space_id)):
             self._count(space_id, self.pricings.drop(row).pricing, -1)
 

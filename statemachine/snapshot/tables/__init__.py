@@ -36,7 +36,7 @@ _SNAPSHOT_ORDER = """
     undo_records undo_placements continuations
     held_rows departures
     address_review
-    past_terms terms_since past_terms_swept past_pricings past_openings past_seats
+    past_terms terms_since past_terms_swept past_pricings past_openings past_seats spaces_created
 """
 
 # A declared table that the order omits fails here, so that no snapshot can lack it.

@@ -70,3 +70,10 @@ def _load_opening(tables: Tables, row: PastOpening) -> None:
 def _load_seat(tables: Tables, row: PastSeat) -> None:
     require(row.number >= tables.past.seats.next_number, "earlier seats out of order")
     tables.past.add_seat(row)
+
+
+@table("spaces_created", tuple[str, int], lambda tables, _: pairs(tables.past.created), NOT_PERSONAL)
+def _load_creation(tables: Tables, row: tuple[str, int]) -> None:
+    space_id, cell = row
+    require(space_id in tables.spaces.by_id, "creation of an unknown space")
+    tables.past.created[space_id] = cell

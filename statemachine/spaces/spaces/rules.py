@@ -134,6 +134,8 @@ def create_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     tables.put_space(space)
     if tables.version >= gates.NEVER_BOOKED_TRACKED:
         tables.never_booked.put(NeverBooked(space.id))
+    if tables.version >= gates.PAST_KEPT:
+        tables.past.created[space.id] = context.now_ms // CELL_MS
     position = context.record(SpaceCreated(space, context.now_ms))
     audit.record(tables, context.index, position, actor, "space-created", space.id)
     return Outcome(

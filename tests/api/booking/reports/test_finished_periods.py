@@ -5,8 +5,10 @@ import pytest
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import encode_batch
 from tests.api.support.accounts import erase_account
+from tests.api.support.imports import assert_valid_state
 from tests.api.support.passes import change_seats, change_space, close_day
 from tests.api.support.paths import GROUPS, HQ, PASSES
+from tests.api.support.spaces import create_space
 
 REPORTS = "/api/v1/admin/reports"
 NOVEMBER = "from=2026-11-01&to=2026-11-30"
@@ -191,6 +193,25 @@ async def test_finished_week_is_the_same_after_every_change_of_seats_and_hours(o
     await change_seats(office, add=[{"id": "new"}], delete=["unused"])
     await change_space(office, "", {"retired": True})
     assert await all_reports(office, week) == before
+
+
+async def test_fixed_desks_past_days_are_the_same_in_another_time_zone(office):
+    desk = {"seat_id": "B1", "user_id": office.bob_id, "from": office.day(0), "weekdays": ["mon", "wed"]}
+    await act(office, "/api/v1/spaces/hq/assignments", desk)
+    await go_to(office, 12)
+    before = await all_reports(office, NOVEMBER)
+    await change_space(office, "", {"timezone": "Asia/Tokyo"})
+    assert await all_reports(office, NOVEMBER) == before
+
+
+async def test_new_space_is_left_out_of_the_occupancy_of_earlier_periods(office):
+    path = f"{REPORTS}/occupancy?by=space"
+    await go_to(office, 12)
+    before = await office.get(f"{path}&{NOVEMBER}", office.admin)
+    await create_space(office.node, "Europe/Moscow")
+    assert await office.get(f"{path}&{NOVEMBER}", office.admin) == before
+    assert (await office.get(f"{path}&{DECEMBER}", office.admin))["rows"][-1]["key"] == "s"
+    assert_valid_state(office.node.replica.state)
 
 
 async def test_new_hours_and_seats_count_from_their_change(office):
