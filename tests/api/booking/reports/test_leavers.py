@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.api.support.imports import assert_valid_state
 from tests.api.support.leavers import open_office
 from tests.api.support.paths import HQ, PASSES, USERS
 
@@ -49,6 +50,17 @@ async def test_later_desks_leave_the_reports_at_the_block_and_stay_out(office):
     await office.act("unblock")
     await office.go_to(25, 12)
     assert (await reports(office, 0, 1), await reports(office, 2, 30)) == (until_last_day, later)
+
+
+async def test_deleting_a_leaver_within_seven_days_keeps_the_later_desks_out(office):
+    await office.assign()
+    for days in (3, 20):
+        await office.book(days, seat="A2")
+    await office.set_last_day(1)
+    await office.go_to(6, 12)
+    assert (await office.node.delete(office.person, office.admin)).ok
+    assert figures(*await reports(office, 2, 30)) == ([], 0, 0, 0)
+    assert_valid_state(office.state)
 
 
 async def test_unblocking_within_seven_days_brings_the_bookings_back(office):
