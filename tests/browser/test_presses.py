@@ -305,7 +305,7 @@ async def test_second_tap_does_not_dismiss_the_question_that_the_first_has_opene
 
 
 async def test_button_that_only_opens_a_dialog_is_not_held(unbundled: Node, open_page: OpenPage):
-    page = await open_busy_desk(unbundled, open_page, "desk?as=list")
+    page = await open_busy_desk(unbundled, open_page, "desk?as=list", is_tidy=True)
     await expect(page.locator(".item")).to_have_count(3)
     await page.evaluate(HOLD_ALL)
     await expect(page.get_by_role("button", name="Check in: alice")).to_be_disabled()
