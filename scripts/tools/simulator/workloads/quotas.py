@@ -169,16 +169,16 @@ class Quotas:
         self.groups: dict[str, tuple[str, ...]] = {}  # Each user's groups, by user id.
 
     def policy_of(self, user_id: str) -> Policy:
-        """Return the user's quotas, each from the personal limits, else from the group's, else from the space's."""
+        """Return the user's limits, each from the personal limits, else from the group's, else from the space's."""
         own = list(self.own[user_id].policies) if user_id in self.own else []
         groups = self.groups.get(user_id, ())
         shared = [entry for entry in self.rules.group_policies if entry.group_id in groups]
         layers: list[OwnPolicy | GroupPolicy] = [*own, *shared, GroupPolicy("", self.rules.policy)]
-        weekly, monthly = (
-            next(getattr(layer.policy, name) for layer in layers if not layer.inherited & BITS[name])
-            for name in ("weekly_minutes", "monthly_minutes")
-        )
-        return Policy(weekly_minutes=weekly, monthly_minutes=monthly)
+        fields = {
+            name: next(getattr(layer.policy, name) for layer in layers if not layer.inherited & bit)
+            for name, bit in BITS.items()
+        }
+        return Policy(**fields)
 
     def allow(self, user_id: str, others: list[Held], new: Range, old: Held = ((0, 0),)) -> bool:
         """Return whether a user with bookings `others` may replace `old` with `new`. Usage over a quota may stay level but not grow."""
