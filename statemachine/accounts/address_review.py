@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, AccountStatus
-from deskraft.statemachine.booking.past.recording import presume_terms
+from deskraft.statemachine.booking.past.recording import presumed_terms
 from deskraft.statemachine.delivery.notifications.model import USUAL_KINDS, AddressReview, Notifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.registry import timer_handler
@@ -57,7 +57,8 @@ def _review_users(tables: Tables, context: ApplyContext, review: AddressReview) 
     user_ids = tables.accounts.user_ids.slice(review.user_position, USERS_PER_PART)
     for user_id in user_ids:
         context.work += 1
-        presume_terms(tables, context, user_id)
+        if terms := presumed_terms(tables, user_id, context.now_ms):
+            tables.past.terms.add(terms)
         if user_id in tables.notifications.settings:
             context.work += addresses.PAUSE_WORK
             _review_address(tables, context, user_id)

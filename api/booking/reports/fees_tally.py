@@ -18,12 +18,13 @@ from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.leavers_in_reports import counted_desk
 from deskraft.node.space_past import periods_within
 from deskraft.node.time_zones import offsets_around
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import day_at, weekdays_between
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.past.model import NO_PRICING, GroupPricing, PastTerms, Pricing, Terms
-from deskraft.statemachine.booking.past.recording import terms_of
+from deskraft.statemachine.booking.past.recording import presumed_terms, terms_of
 from deskraft.statemachine.booking.past.store import pricing_of
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS
@@ -94,6 +95,9 @@ class FeesTally:
         async for user_id in paced(user_ids):
             since_cell = past.terms_since.get(user_id, accounts.users[user_id].created_at_ms // CELL_MS)
             rows.append(PastTerms(0, user_id, since_cell, MAX_CELL, terms_of(self._state, user_id)))
+            is_stored = self._state.version >= gates.PAST_KEPT
+            if not is_stored and (presumed := presumed_terms(self._state, user_id, self._state.now_ms)):
+                rows.append(presumed)
         return sorted(rows, key=attrgetter("since_cell"))
 
     async def _count_flat_rates(

@@ -72,20 +72,20 @@ def begin(tables: Tables, context: ApplyContext) -> None:
 # --- Users --------------------------------------------------------------------------------------------------
 
 
-def presume_terms(tables: Tables, context: ApplyContext, user_id: str) -> None:
-    """Let the groups and limits of a user who has left stand for the time before that. Part of the upgrade step."""
+def presumed_terms(tables: Tables, user_id: str, now_ms: int) -> PastTerms | None:
+    """Return the groups and limits of a user who left before terms were stored, as the terms until then."""
     past, accounts = tables.past, tables.accounts
     user, status = accounts.users[user_id], accounts.statuses.get(user_id)
     if user_id in past.terms_since or user.role == "admin" or not has_left(tables, user_id):
-        return
-    context.work += ROW_WORK
+        return None
+    tables.meter.charge(ROW_WORK)
     terms = _terms(tables, accounts.groups_of(user_id), accounts.own_limits.get(user_id))
     since_cell = user.created_at_ms // CELL_MS
-    left_at_ms = (status and status.blocked_at_ms) or context.now_ms  # The time of a deactivation is unknown.
+    left_at_ms = (status and status.blocked_at_ms) or now_ms  # The time of a deactivation is unknown.
     until_cell = left_at_ms // CELL_MS
-    if terms != NO_TERMS and since_cell < until_cell:
-        row = PastTerms(past.terms.next_number, user_id, since_cell, until_cell, terms, is_presumed=True)
-        past.terms.add(row)
+    if terms == NO_TERMS or until_cell <= since_cell:
+        return None
+    return PastTerms(past.terms.next_number, user_id, since_cell, until_cell, terms, is_presumed=True)
 
 
 def terms_of(tables: Tables, user_id: str) -> Terms:

@@ -126,7 +126,7 @@ def version_10(replica):
     replica.state.version = 10
 
 
-async def block_both_and_upgrade(office):
+async def block_both(office):
     """Both members have a flat rate until their block on 10 December. Only Alice has booked."""
     await office.set(group_policies=TEAM_IS_FLAT)
     await office.book(1)
@@ -135,20 +135,27 @@ async def block_both_and_upgrade(office):
     for user_id in (office.alice_id, office.bob_id):
         await act(office, f"/api/v1/admin/users/{user_id}/block")
     await go_to(office, 25)
+
+
+async def upgrade(office):
     terms = {"scope": "upgrade:", "key": None, "fingerprint": b"", "session_id": "", "timeout_seconds": 1}
     assert (await office.node.replica.execute(RaiseVersion(11), **terms)).ok
 
 
 @pytest.mark.usefixtures("version_10")
-async def test_member_who_was_blocked_before_the_upgrade_keeps_the_flat_rate_until_the_block(office):
-    await block_both_and_upgrade(office)
+@pytest.mark.parametrize("is_held", [True, False])
+async def test_member_blocked_before_the_upgrade_keeps_the_flat_rate_until_the_block(office, is_held):
+    await block_both(office)
+    if not is_held:
+        await upgrade(office)
     assert await fees(office, NOVEMBER) == {"alice": [("11-22", "11-30")]}
     assert await fees(office, DECEMBER) == {"alice": [("12-01", "12-09")]}
 
 
 @pytest.mark.usefixtures("version_10")
 async def test_return_after_the_upgrade_leaves_the_earlier_flat_rate_as_it_was(office):
-    await block_both_and_upgrade(office)
+    await block_both(office)
+    await upgrade(office)
     await go_to(office, 28)
     await act_on_alice(office, "unblock")
     assert await fees(office, NOVEMBER) == {"alice": [("11-22", "11-30")]}
