@@ -63,7 +63,7 @@ class MixedCluster(World):
 
     def __init__(self, release):
         self.released_state = release.state.State()
-        super().__init__()
+        super().__init__(version=1)
         for version in release.versions.VERSIONS[1:]:
             assert self.do(RaiseVersion(version)).ok
 
