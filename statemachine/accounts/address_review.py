@@ -106,7 +106,7 @@ def _review_return(tables: Tables, context: ApplyContext, user_id: str, at_ms: i
     settings = tables.notifications.settings.get(user_id)
     if settings is None or settings.pause or addresses.has_left(tables, user_id):
         return
-    if (settings.confirmed or settings.imported) and not _is_confirmed_after(tables, settings, at_ms, index):
+    if not _is_confirmed_after(tables, settings, at_ms, index):
         addresses.pause(tables, context, user_id, "block")
         addresses.announce_pause(tables, context, user_id)
 

@@ -156,6 +156,14 @@ def test_old_list_gives_back_no_trust_from_rules_version_11(version, has_joined)
     assert (gets_booking_emails(life), life.reset("ada").ok) == (version == 10,) * 2
 
 
+def test_list_gives_a_returner_no_trust_in_the_address_that_she_had_deleted():
+    life = with_ada()
+    assert life.do(SetNotifications("", "en", (), 0, forget=True), "ada").ok
+    assert life.do(SetBlocked("ada", True)).ok
+    assert life.lists("ada", OLD).ok
+    assert (settings_of(life).address, addresses.is_paused(life.world.state, "ada")) == (OLD, True)
+
+
 @pytest.mark.parametrize("is_named", [False, True])
 def test_paused_unused_account_is_invited_only_by_name(is_named):
     life = with_ada(has_joined=False)
@@ -335,6 +343,19 @@ def test_upgrade_pauses_a_returner_who_has_confirmed_no_address_since(proof, is_
     upgraded(life.world)
     drain(life.world)
     assert is_trusted(life) == (proof != "none")
+
+
+@pytest.mark.parametrize("returns_first", [False, True])
+def test_upgrade_pauses_the_listed_address_that_a_leaver_has_lost_to_a_successor(returns_first):
+    life = with_ada(10, has_joined=False)
+    assert life.do(SetBlocked("ada", True)).ok
+    assert life.lists("axel", OLD).ok
+    assert life.do(DeleteAccount("axel")).ok
+    assert life.do(SetBlocked("ada", not returns_first)).ok
+    upgrade(life)
+    assert life.do(SetBlocked("ada", False)).ok
+    assert life.lists("ada", OLD).ok
+    assert (settings_of(life).address, life.reset("ada").ok) == (OLD, False)
 
 
 def test_upgrade_of_many_accounts_continues_in_parts_within_the_work_budget():
