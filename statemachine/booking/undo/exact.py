@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from msgspec.structs import asdict, replace
 
+from deskraft.statemachine.accounts.departures.dates import outlasts_membership
 from deskraft.statemachine.booking import lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import occupy, place_of
 from deskraft.statemachine.booking.approval.model import BookingRequested
@@ -92,6 +93,8 @@ def _check_placement(
 def _check_place(tables: Tables, record: UndoRecord, cancelled: Booking, held: HeldPlace) -> Violation | None:
     """Return the violation if a seat and time that the booking held has become unavailable since."""
     place = held.place
+    if outlasts_membership(tables, record.user_id, place.space_id, place.end_cell):
+        return "after-last-day", Limit(0)
     seat = place.space_id, place.seat_id
     cells = place.start_cell, place.end_cell
     booking = replace(cancelled, **asdict(place))

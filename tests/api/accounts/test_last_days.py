@@ -53,6 +53,15 @@ async def test_nothing_can_be_booked_after_the_last_day(office):
     await office.book(3)
 
 
+async def test_cancellation_is_not_undone_after_the_last_day(office):
+    booking = await office.book(3)
+    assert (await office.node.post(f"{booking}/cancel", {}, office.alice)).ok
+    await office.set_last_day(2)
+    await expect_problem(
+        await office.node.post(f"{booking}/restore", {}, office.alice), 409, "after-last-day"
+    )
+
+
 @pytest.mark.parametrize("text", ["2020-01-01", "2027-02-30"])
 async def test_past_or_impossible_last_day_is_refused(office, text):
     response = await office.node.post(f"{office.person}/last-day", {"last_day": text}, office.admin)
