@@ -13,7 +13,6 @@ from deskraft.statemachine.accounts.deletion.model import (
     LapseSweep,
     UnusedAccount,
 )
-from deskraft.statemachine.accounts.departures import desks
 from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.security_log import rules as security_log
 from deskraft.statemachine.accounts.users import rules as users
@@ -45,9 +44,6 @@ def delete_account(
         return context.refuse("user-not-found")
     if users.is_last_administrator(tables, user):
         return context.refuse("last-administrator")
-    if user.id in tables.departures.holding:
-        # The erasure deletes the last day, which would bring the desks after it back into the reports.
-        desks.free(tables, context, tables.departures.by_user[user.id])
     return users.erase(tables, context, user, envelope.scope, "account-deleted")
 
 

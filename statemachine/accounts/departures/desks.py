@@ -15,6 +15,7 @@ from deskraft.statemachine.booking.bookings.cancellation import annul
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.passes.charging import refund_from
 from deskraft.statemachine.booking.waitlist import rechecks
+from deskraft.statemachine.event_log import without_user
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -68,6 +69,18 @@ def free(tables: Tables, context: ApplyContext, departure: Departure) -> None:
         tables.departures.put(replace(departure, stage="freeing-desks", unchecked=unchecked))
     else:
         tables.departures.put(replace(departure, stage="desks-freed", due_ms=0, unchecked=0))
+
+
+def free_before_erasure(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Free a leaver's held desks now, because the erasure deletes the last day that keeps them out of the reports.
+
+    Bookings beyond the work budget are left to the erasure. It does not anonymise its own entry's events, so this does.
+    """
+    if user_id not in tables.departures.holding:
+        return
+    first = len(context.events)
+    free(tables, context, tables.departures.by_user[user_id])
+    context.events[first:] = [(at, without_user(event, user_id)) for at, event in context.events[first:]]
 
 
 def _annul(tables: Tables, context: ApplyContext, booking: Booking, last_day: int) -> None:

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.choices.model import OwnChoices
-from deskraft.statemachine.accounts.deletion.model import UnusedAccount
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount, UnusedAccount
 from deskraft.statemachine.accounts.departures.model import Departure
 from deskraft.statemachine.accounts.registration.model import RegistrationRule, SetRegistration
 from deskraft.statemachine.accounts.sso.model import Applicant
@@ -23,7 +23,7 @@ from deskraft.statemachine.store import timers as kinds
 from scripts.tools.benchmarks.worst.account_commands import CLAIMS
 from scripts.tools.benchmarks.worst.accounts import add_expiring_rows, add_requests
 from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER, REGULAR, SPACE, Office, cell
-from scripts.tools.benchmarks.worst.registry import timer
+from scripts.tools.benchmarks.worst.registry import command, timer
 from scripts.tools.model.builders import DAY_MS, HOUR_MS
 
 _LONG_AGO = 730_120  # The date ordinal of 2000-01-01.
@@ -146,6 +146,12 @@ def _memberships_end(office: Office) -> None:
 def _desks_freed(office: Office) -> None:
     for user_id in (MEMBER, REGULAR):
         office.state.departures.put(Departure(user_id, _LONG_AGO, False, "desks-held", office.now_ms))
+
+
+@command(DeleteAccount, "of a leaver whose desks are held")
+def _delete_leaver(office: Office) -> DeleteAccount:
+    office.state.departures.put(Departure(MEMBER, _LONG_AGO, False, "desks-held", office.now_ms + DAY_MS))
+    return DeleteAccount(MEMBER)
 
 
 @timer(kinds.ADDRESS_REVIEW_DUE, "returners' addresses are paused")

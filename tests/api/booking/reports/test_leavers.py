@@ -58,8 +58,13 @@ async def test_deleting_a_leaver_within_seven_days_keeps_the_later_desks_out(off
         await office.book(days, seat="A2")
     await office.set_last_day(1)
     await office.go_to(6, 12)
-    assert (await office.node.delete(office.person, office.admin)).ok
-    assert figures(*await reports(office, 2, 30)) == ([], 0, 0, 0)
+    index = office.state.index
+    assert (await office.node.delete(office.person, office.admin)).status == 204
+    people, occupancy, bookings = await reports(office, 2, 30)
+    assert (people["rows"], figures(people, occupancy, bookings)) == ([], ([], 0, 0, 0))
+    events = [event for _, _, event in office.state.feed.after((index, -1), 100)]
+    naming = {type(event).__name__ for event in events if office.alice_id in repr(event)}
+    assert naming == {"AccountErased"}
     assert_valid_state(office.state)
 
 
