@@ -17,6 +17,7 @@ from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
+from deskraft.statemachine.booking.moves.stays import in_whole_slots
 from deskraft.statemachine.booking.series.plans import dates_of
 from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.booking.undo.rules import is_restorable
@@ -53,6 +54,8 @@ async def restore(context: RequestContext, body: EmptyBody) -> web.Response:
         slots, rest = divmod(booking.end_cell - booking.start_cell, space.slot_cells)
         if is_restorable(state, user_id, booking):
             if rest and booking.id not in state.undo.records:
+                if in_whole_slots(state, booking) != booking:
+                    raise ApiError("off-grid", "The booking got this seat during a slot. Book again.")
                 raise ApiError("off-grid", "The space has changed its slots since. Book again.")
             if _is_day_taken(state, booking, context.services.replica.now_ms()):
                 raise ApiError("series-day-taken")

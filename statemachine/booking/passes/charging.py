@@ -58,6 +58,10 @@ class Payer:
         leaving: Booking | None = None,
         pending_items: Sequence[BookSeat] | Transaction = (),
     ) -> None:
+        if leaving is not None and leaving.id in tables.bookings.continuations:
+            leaving = tables.bookings.by_id[
+                leaving.id
+            ]  # The bill is for the stored time, not for whole slots.
         self._tables, self._context, self._actor_id, self._user_id = tables, context, actor_id, user_id
         self._want, self._leaving = want, leaving
         self._trial = pending_items if isinstance(pending_items, Transaction) else None

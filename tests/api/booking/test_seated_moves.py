@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from urllib.parse import urlencode
+
 import pytest
 
 from deskraft.statemachine.protocol import encode_batch
@@ -162,3 +164,39 @@ async def test_running_meeting_keeps_its_attendees_and_their_answers(room_office
         ("bob", "declined"),
         (VERA["name"], "invited"),
     ]
+
+
+async def reseat_during_a_slot(office, hours=10):
+    """Alice gets A2 from its repair at 13:30. Return her booking's path."""
+    await office.grant(hours, unit="desk_hour")
+    path = await seat_alice(office, passes_required=True, desks_by_hour=True)
+    outage = {"starts_at": office.place(1, 13)["starts_at"], "ends_at": f"{office.day(1)}T13:30:00+03:00"}
+    await change_space(office, "/seats/A2", {"outages": [outage]})
+    await office.go_to(1, 13, 40)
+    await office.post(f"{path}/move", {"seat_id": "A2"})
+    return path
+
+
+async def test_extension_of_a_stay_that_moved_during_a_slot_costs_what_its_preview_says(office):
+    path = await reseat_during_a_slot(office)
+    booking = await office.get(path)
+    query = {"booking_id": booking["id"], "seat_id": "A2", "starts_at": booking["starts_at"]}
+    assert (await office.get(f"/api/v1/spaces/hq/cost?{urlencode(query)}"))["amount"] == 0
+    assert (await office.get(f"/api/v1/spaces/hq/cost?{urlencode(query)}&slots=4"))["amount"] == 1
+    await office.post(f"{path}/move", {"slots": 4}, office.alice)
+    assert await office.left() == 5
+
+
+async def test_late_undo_of_a_stay_that_moved_during_a_slot_gives_the_true_reason(office):
+    path = await reseat_during_a_slot(office)
+    await office.post(f"{path}/cancel", token=office.alice)
+    await office.go_to(1, 13, 55)
+    refusal = await expect_problem(
+        await office.node.post(f"{path}/restore", None, office.alice), 422, "off-grid"
+    )
+    assert "during a slot" in refusal["detail"]
+
+
+async def test_stay_that_moved_during_a_slot_is_not_extended_beyond_its_passes(office):
+    path = await reseat_during_a_slot(office, hours=4.5)
+    await office.refused(f"{path}/move", {"slots": 4})

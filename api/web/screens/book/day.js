@@ -381,7 +381,7 @@ export function placesOf({ type, data }, userId) {
     case "deskraft.booking.requested":
       return [now];
     case "deskraft.booking.moved":
-      return [{ ...data.before, state: "free" }, now];
+      return [{ ...data.before, state: "free" }, ...(data.earlier ? [{ ...now, ...data.earlier }] : []), now];
     case "deskraft.booking.cancelled":
     case "deskraft.booking.released":
     case "deskraft.booking.declined":
