@@ -7,7 +7,8 @@ or to a waitlist promotion that came too late for the user to notice.
 
 from __future__ import annotations
 
-from deskraft.statemachine.booking import lost_time, policies
+from deskraft.statemachine import gates
+from deskraft.statemachine.booking import deadlines, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
@@ -70,15 +71,26 @@ def is_late_promotion(tables: Tables, booking: Booking, now_ms: int) -> bool:
 def is_unseen_promotion(tables: Tables, booking: Booking, now_ms: int) -> bool:
     """Return whether a late waitlist promotion can still be cancelled for free.
 
-    That holds until PROMOTION_RETURN_MS after the start, unless the user has changed the booking or checked in.
+    That holds until `returnable_until_ms`, unless the user has changed the booking or checked in.
     """
     payment = tables.passes.payments.get(booking.id)
     return (
         payment is not None
         and payment.unseen
-        and now_ms <= booking.start_cell * CELL_MS + PROMOTION_RETURN_MS
+        and now_ms <= returnable_until_ms(tables, booking)
         and not is_checked_in(tables, booking)
     )
+
+
+def returnable_until_ms(tables: Tables, booking: Booking) -> int:
+    """Return the last time at which a late promotion can be cancelled for free.
+
+    Its no-show is free, so giving it up before the check-in deadline must not cost more.
+    """
+    until_ms = booking.start_cell * CELL_MS + PROMOTION_RETURN_MS
+    if tables.version < gates.PROMOTION_FREE_UNTIL_CHECK_IN:
+        return until_ms
+    return max(until_ms, deadlines.check_in_due_ms(tables, booking))
 
 
 def may_apply(tables: Tables, booking: Booking) -> bool:

@@ -13,7 +13,6 @@ from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.passes import advances
 from deskraft.statemachine.booking.passes.model import NEVER_MS, PAID_ELSEWHERE, Paid
 from deskraft.statemachine.booking.passes.units import in_units
-from deskraft.statemachine.limits import PROMOTION_RETURN_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import PaidView
@@ -73,7 +72,7 @@ def _cancel_by_ms(state: State, booking: Booking) -> int:
     if not deadline_ms or lost_time.is_disrupted(state, approved, state.now_ms):
         return 0
     if cutoff.is_unseen_promotion(state, approved, deadline_ms):
-        return approved.start_cell * CELL_MS + PROMOTION_RETURN_MS
+        return cutoff.returnable_until_ms(state, approved)
     return deadline_ms
 
 

@@ -61,7 +61,8 @@ def after_change(
         given_up = within(difference(binding, wanted), principles.next_cell(context.now_ms))
         forfeited = union(forfeited, given_up)
         approved_dues = ()
-    payment = replace(payment, dues=dues, approved_dues=approved_dues, forfeited=forfeited, unseen=False)
+    unseen = principles.stays_unseen(tables, actor_id, payment, before, want)
+    payment = replace(payment, dues=dues, approved_dues=approved_dues, forfeited=forfeited, unseen=unseen)
     if lost:
         return payment, "unavailable"
     if principles.is_by_staff(tables, actor_id, payment, before):

@@ -156,6 +156,21 @@ def _free_time_stays_free(tables: Tables, added: Dues, want: BookSeat, booking: 
     return tuple(due for due in added if due.day not in free_days)
 
 
+def stays_unseen(
+    tables: Tables, actor_id: str, payment: Payment, before: Booking, want: BookSeat | int
+) -> bool:
+    """Return whether a late promotion stays free after a change. Another seat from staff does not show that its user has seen it."""
+    return (
+        payment.unseen
+        and tables.version >= gates.PROMOTION_FREE_UNTIL_CHECK_IN
+        and isinstance(want, BookSeat)
+        and want.seat_id != before.seat_id
+        and policies.range_of(want)[1] == before.end_cell
+        and is_by_staff(tables, actor_id, payment, before)
+        and not history.is_checked_in(tables, before)
+    )
+
+
 def is_late_promotion_returned(tables: Tables, before: Booking, ended: Booking, now_ms: int) -> bool:
     """Return whether a late promotion from the waitlist ends free of charge: by a timely cancellation, or as a no-show."""
     if ended.status == "released":

@@ -9,6 +9,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking import deadlines
+from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import would_take
 from deskraft.statemachine.booking.checkin.model import PendingCheckIn
@@ -91,3 +92,11 @@ def expect_check_in(tables: Tables, booking: Booking) -> None:
     """Require a check-in for a late promotion that is no longer than the grace period, and so has no deadline yet."""
     if booking.status == "confirmed" and booking.id not in tables.check_ins.expected:
         tables.check_ins.put_expected(PendingCheckIn(booking.id, booking.end_cell * CELL_MS - MINUTE_MS))
+
+
+def note_approved(tables: Tables, booking: Booking) -> None:
+    """Require a check-in for a request that staff have approved, if it is a late promotion."""
+    waiters = map(tables.waitlist.by_id.__getitem__, tables.waitlist.by_user.get(booking.user_id, ()))
+    is_late = any(waiter.is_late and waiter.want.booking_id == booking.id for waiter in waiters)
+    if is_late and not is_checked_in(tables, booking):
+        expect_check_in(tables, booking)

@@ -14,6 +14,8 @@ from enum import Enum
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine
 
+from deskraft.statemachine import gates
+from deskraft.statemachine.booking.deadlines import check_in_due_ms
 from tests.api.invariants import manual
 from tests.api.invariants.cluster import Cluster
 from tests.api.invariants.manual import Wish
@@ -28,6 +30,7 @@ from tests.api.invariants.model import (
     Place,
     Space,
     instant,
+    is_staff,
     minute_of,
 )
 
@@ -176,6 +179,8 @@ class Machine(RuleBasedStateMachine):
     def observe(self, cause=Cause(), ids=()):
         """Check every booking change and copy it into the model. Changes to the bookings in `ids` are attributed to `cause`."""
         self.cluster.finish_deferred_work()
+        state = self.cluster.state
+        is_free_until_check_in = state.version >= gates.PROMOTION_FREE_UNTIL_CHECK_IN
         for new in self.cluster.bookings():
             old = self.model.bookings.get(new.id)
             if new != old:
@@ -184,8 +189,20 @@ class Machine(RuleBasedStateMachine):
                 )
                 self.check_change(Change(old, new, cause if new.id in ids else Cause()))
                 self.model.bookings[new.id] = new
-                if new.checked_in or (old and new.id in ids and cause.action in ("move", "end")):
+                is_changed = old and new.id in ids and cause.action in ("move", "end")
+                is_reseated = (
+                    is_changed
+                    and is_free_until_check_in
+                    and is_staff(cause.actor)
+                    and cause.actor != new.owner
+                    and (new.place.seat != old.place.seat and new.place.end == old.place.end)
+                )
+                if new.checked_in or (is_changed and not is_reseated):
                     self.model.unseen.discard(new.id)
+        unseen = filter(
+            None, map(state.bookings.by_id.get, self.model.unseen if is_free_until_check_in else ())
+        )
+        self.model.awaited = {booking.id for booking in unseen if check_in_due_ms(state, booking)}
         self.check_settled()
 
     def conclude(self, answer, cause, ids):

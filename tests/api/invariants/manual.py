@@ -125,7 +125,7 @@ def cutoff(model, actor, booking, instead=None):
     )
     if not binding or not minutes or is_staff(actor) or (instead and instead.covers(binding)):
         return
-    if model.is_disrupted(binding) or (booking.id in model.unseen and model.now <= binding.start + 15):
+    if model.is_disrupted(binding) or model.is_returnable(booking.id, binding.start):
         return
     if model.now > binding.start - minutes:
         yield "too-late-to-cancel"

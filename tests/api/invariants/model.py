@@ -141,6 +141,12 @@ class Model:
     unseen: set[str] = field(default_factory=set)
     # The bookings that a waitlist entry got after its start, in a space with a check-in deadline.
     promoted_late: set[str] = field(default_factory=set)
+    # The unseen bookings that stay free because their check-in deadline has not come.
+    awaited: set[str] = field(default_factory=set)
+
+    def is_returnable(self, booking_id, start):
+        """Return whether a booking is a late promotion that can still be cancelled for free."""
+        return booking_id in self.unseen and (self.now <= start + 15 or booking_id in self.awaited)
 
     def lost(self, place):
         """Return the five-minute steps of `place` that are unusable because the space is closed or the seat is out of service or retired."""

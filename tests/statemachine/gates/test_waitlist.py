@@ -6,10 +6,12 @@ import pytest
 
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.booking.checkin.model import CheckIn
+from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, HOUR
 from tests.statemachine.support.accounts import log_in
+from tests.statemachine.support.bookings import decide_request
 from tests.statemachine.support.offices import StaffedOffice
 from tests.statemachine.support.worlds import MINUTE_MS, assert_valid_and_restorable, send_ok
 
@@ -135,3 +137,63 @@ def test_member_who_has_found_another_desk_gets_no_late_promotion():
     office.booked("own", "A2", FREE_CELL + 3 * HOUR, 1)
     run_until(office, 16)
     assert desks_of(office) == [("A2", 3, 4)]
+
+
+@pytest.mark.parametrize("cutoff", [0, 120])
+@pytest.mark.parametrize(("comes", "is_free"), [(False, True), (True, False)])
+def test_late_promotion_is_cancelled_for_free_while_it_awaits_its_check_in(comes, is_free, cutoff):
+    office = full_office(grace=45)
+    office.limit(passes_required=True, desks_by_hour=True, cancel_cutoff_minutes=cutoff)
+    wait(office, "w1", "A1")
+    run_until(office, 90)
+    if comes:
+        send_ok(office, CheckIn("for-w1"))
+    office.cancel("for-w1")
+    assert (hours_left(office) == 10) == is_free
+
+
+@pytest.mark.parametrize(("version", "left"), [(10, 9), (11, 10)])
+def test_last_minute_promotion_is_free_until_its_deadline_from_rules_version_11(version, left):
+    office = full_office(version, grace=45)
+    wait(office, "w1", "A1")
+    run_until(office, -10)
+    assert office.cancel("held-A1", user="root").ok
+    run_until(office, 30)
+    assert office.cancel("for-w1").ok
+    assert hours_left(office) == left
+
+
+@pytest.mark.parametrize(("version", "mover", "left"), [(10, "root", 6), (11, "root", 10), (11, "ann", 6)])
+def test_promotion_that_staff_reseat_costs_a_no_show_nothing_from_rules_version_11(version, mover, left):
+    office = full_office(version)
+    wait(office, "w1", "A1")
+    run_until(office, -10)
+    for seat in ("A1", "A2"):
+        assert office.cancel(f"held-{seat}", user="root").ok
+    want = office.booking("for-w1", "A2", FREE_CELL, 4)
+    send_ok(office, MoveBooking(office.get("for-w1").revision, want), mover)
+    run_until(office, 300)
+    assert hours_left(office) == left
+
+
+def test_short_late_promotion_that_staff_approve_needs_a_check_in():
+    office = full_office(grace=90, hours=3)
+    office.limit(passes_required=True, desks_by_hour=True, approval_minutes=60)
+    wait(office, "w1", "A1", hours=3)
+    run_until(office, 100)
+    assert decide_request(office, booking_id="for-w1").ok
+    run_until(office, 300)
+    assert (office.get("for-w1").status, hours_left(office)) == ("released", 10)
+
+
+@pytest.mark.parametrize(("comes", "left"), [(True, 2), (False, 3)])
+def test_late_promotion_costs_a_desk_day_only_with_a_check_in(comes, left):
+    office, days = full_office(), AccountKey("ann", "", "day")
+    office.limit(passes_required=True)
+    send_ok(office, AdjustPasses((Adjustment("grant", days, Lot(3)),)), "root")
+    wait(office, "w1", "A1")
+    run_until(office, 60)
+    if comes:
+        send_ok(office, CheckIn("for-w1"))
+    run_until(office, 300)
+    assert office.state.passes.accounts[days].balance == left

@@ -62,7 +62,9 @@ class CheckIn(Machine):
                 not kept and new.place.start <= self.model.now and change.cause.action in ("approve", "move")
             )
             self.deadlines[new.id] = [*kept, self._deadline(new.place, missed=approved_late)]
-            if old is None and not change.cause.actor and self.deadlines[new.id][-1].minute >= new.place.end:
+            is_approved_promotion = change.cause.action == "approve" and new.id in self.model.promoted_late
+            is_promotion = (old is None and not change.cause.actor) or is_approved_promotion
+            if is_promotion and self.deadlines[new.id][-1].minute >= new.place.end:
                 # A late promotion needs a check-in even if it is shorter than the grace period.
                 self.deadlines[new.id].append(Deadline(new.place.end - 1))
 

@@ -221,7 +221,7 @@ class Passes(Machine):
             return set()
         if change.new.status == "released":
             return set() if is_unseen else approved
-        if not place or (is_unseen and now <= booking.place.start + 15):
+        if not place or (is_unseen and self.model.is_returnable(booking.id, booking.place.start)):
             return set()
         ran = now - max(self.model.began.get(booking.id, place.start), self.made[booking.id])
         is_undo = is_staff(change.cause.actor) and change.cause.action == "cancel" and ran <= STAFF_UNDO
