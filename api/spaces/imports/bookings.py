@@ -104,6 +104,7 @@ def plan_bookings(
             raise row.error(
                 column, "unknown-status", "the status must be empty or one of " + ", ".join(get_args(Status))
             )
+        is_paid = row.flag("passes_paid")
         if has_begun and take_past is not None:
             take_past(row, starts, ledger)
         elif _is_vacant(state, row, directory):
@@ -114,14 +115,14 @@ def plan_bookings(
             items.append(item)
             meetings.extend(filter(None, planned[1:]))
             if not paid and Tariff(state, item.user_id, item.want.space_id).unit_of(item.want.seat_id):
-                note_charge(row, item)
+                note_charge(row, item, is_paid=bool(is_paid))
         _warn_of_spare_times(row, starts, ledger)
         if directory.is_overridden(state, row):
             ledger.ignore(row, "space")
 
-    def note_charge(row: Row, item: BookFor) -> None:
+    def note_charge(row: Row, item: BookFor, *, is_paid: bool) -> None:
         # The payment of a booking that this cluster knows was refunded or used here.
-        if row.flag("passes_paid") and row.metadata.get("id") not in state.bookings.by_id:
+        if is_paid and row.metadata.get("id") not in state.bookings.by_id:
             paid_ids.append(item.want.booking_id)
         else:
             ledger.omissions.add("passes-charged", row.line, state.accounts.users[item.user_id].login)
