@@ -13,9 +13,9 @@ from sys import maxsize
 from typing import NamedTuple
 
 from deskraft.statemachine.booking.bookings.model import Alternative
+from deskraft.statemachine.imports.model import Imported
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Event
-from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.spaces.spaces.model import Affected, Limit, ZoneRules
 
 EVENT_WORK = 25  # Work units for one change of the tables, including its event.

@@ -21,8 +21,8 @@ from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.delivery.sinks.model import Letters, Sink
+from deskraft.statemachine.imports.model import Imported
 from deskraft.statemachine.record import Record
-from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
 from deskraft.statemachine.spaces.spaces.model import Affected, Limit, Space, SpaceChange
 

@@ -67,9 +67,9 @@ from deskraft.statemachine.delivery.calendars.model import CalendarCommand, Cale
 from deskraft.statemachine.delivery.mail_texts.model import MailTextCommand, MailTextEvent
 from deskraft.statemachine.delivery.notifications.model import NotificationCommand, NotificationEvent
 from deskraft.statemachine.delivery.sinks.model import SinkCommand, SinkEvent
+from deskraft.statemachine.imports.model import ImportCommand, ImportEvent
 from deskraft.statemachine.limits import MAX_STAMP_MS
 from deskraft.statemachine.record import Record
-from deskraft.statemachine.spaces.imports.model import ImportCommand, ImportEvent
 from deskraft.statemachine.spaces.inventory.model import InventoryCommand, InventoryEvent
 from deskraft.statemachine.spaces.kiosks.model import KioskCommand, KioskEvent
 from deskraft.statemachine.spaces.pictures.model import PictureCommand, PictureEvent

@@ -5,7 +5,7 @@ from __future__ import annotations
 from deskraft.api.auth.scopes import covers
 from deskraft.api.auth.tokens import Identity
 from deskraft.statemachine.accounts.addresses import is_released, shown_to_administrators
-from deskraft.statemachine.spaces.imports.updates import listing_of
+from deskraft.statemachine.imports.updates import listing_of
 from deskraft.statemachine.state import State
 
 

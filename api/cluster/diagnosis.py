@@ -16,7 +16,7 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
-from deskraft.api.spaces.closing_days.public_holidays import last_holiday_year
+from deskraft.api.imports.closing_days.public_holidays import last_holiday_year
 from deskraft.node.delivery.mail.mailboxes import MailGroups
 from deskraft.node.time_zones import own_offsets
 from deskraft.statemachine.delivery.notifications.rules import addressee

@@ -52,7 +52,8 @@ from deskraft.client.cli.commands.delivery import (
     sinks,
     webhooks,
 )
-from deskraft.client.cli.commands.spaces import imports, organisation, spaces
+from deskraft.client.cli.commands.imports import imports
+from deskraft.client.cli.commands.spaces import organisation, spaces
 
 for _command in (
     *backups.CLUSTER_COMMANDS,

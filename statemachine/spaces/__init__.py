@@ -1,1 +1,1 @@
-"""Spaces and their seats, kiosks, floor plans, time zone data and imports."""
+"""Spaces and their seats, kiosks, floor plans and time zone data."""

@@ -39,13 +39,13 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.notifications.store import NotificationStore
 from deskraft.statemachine.delivery.sinks.store import OutboxStore
 from deskraft.statemachine.event_log import EventLog
+from deskraft.statemachine.imports.store import HeldRowStore
 from deskraft.statemachine.keys import day_name, keep_class, key_name
 from deskraft.statemachine.limits import (
     EXPIRED_KEYS_PER_ENTRY,
     EXPIRED_ROWS_PER_ENTRY,
     EXPIRED_SESSIONS_PER_ENTRY,
 )
-from deskraft.statemachine.spaces.imports.store import HeldRowStore
 from deskraft.statemachine.spaces.inventory.model import NeverBooked
 from deskraft.statemachine.spaces.inventory.store import NeverBookedStore
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space

@@ -102,7 +102,7 @@ def test_ambiguous_import_row_prompts_on_terminal_or_else_prints_option_to_resol
     assert deskraft("import", "bookings", str(file), "--answer", "line-2=data", "--paid").exit_code == 0
     assert {"answers": {"line-2": "data"}, "paid": True}.items() <= node.asked(IMPORT)[-1].body.items()
     node.on(IMPORT, asking, ok(NOTHING))
-    monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.can_prompt", bool)
+    monkeypatch.setattr("deskraft.client.cli.commands.imports.table_reading.can_prompt", bool)
     assert deskraft("import", "seats", str(file), typed="skip\n").exit_code == 0
     assert node.asked(IMPORT)[-1].body["answers"] == {"line-2": "skip"}
 
@@ -123,7 +123,7 @@ def test_unclear_encoding_shows_names_and_is_asked_in_a_terminal_and_explained_t
     script = deskraft("import", "seats", str(file))
     assert script.exit_code == 1
     assert "windows-1250  Dvořák" in script.stderr and "--encoding" in script.stderr
-    monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.can_prompt", bool)
+    monkeypatch.setattr("deskraft.client.cli.commands.imports.table_reading.can_prompt", bool)
     assert "Dvořák" in deskraft("import", "seats", str(file), typed="windows-1250\n").stderr
     assert node.asked(IMPORT)[-1].body["answers"] == {"encoding": "windows-1250"}
 
@@ -142,7 +142,7 @@ def test_table_of_closed_days_asks_for_its_encoding_and_then_its_next_question(
     later = WRONG[0] | {"question": "line-2", "choices": ["skip", "data"]}
     refusals = [problem(422, "import-refused", lines=[line]) for line in (question, later)]
     node.on(f"POST {HQ}/closures", *refusals, ok(space_change()))
-    monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.is_interactive", lambda: True)
+    monkeypatch.setattr("deskraft.client.cli.commands.imports.table_reading.is_interactive", lambda: True)
     result = deskraft("space", "closures", "hq", str(file), typed="windows-1250\nskip\n")
     assert result.exit_code == 0 and "Dvořák" in result.stderr
     assert node.asked(f"POST {HQ}/closures")[-1].body["answers"] == {

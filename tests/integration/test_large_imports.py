@@ -83,7 +83,7 @@ async def test_import_survives_node_kill(tmp_path, monkeypatch, victim):
     stay_with_the_given_node(monkeypatch)
     rows, jobs, killed = bookings(900, 300, 10), {}, []
     # Forty log entries leave enough time to kill the node between the first and the last.
-    small_parts = patched("from deskraft.api.spaces.imports.jobs import runner; runner.PART_ROWS = 30")
+    small_parts = patched("from deskraft.api.imports.jobs import runner; runner.PART_ROWS = 30")
     async with running_cluster(tmp_path, spaces=OFFICES, program=(*small_parts, "node")) as cluster:
         await cluster.wait_for_version(3)
         leader = await cluster.wait_for_leader()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from deskraft.statemachine.spaces.imports import updates
+from deskraft.statemachine.imports import updates
 from scripts.tools.simulator.workloads import staff_lists
 from scripts.tools.simulator.workloads.single_state import Alone
 

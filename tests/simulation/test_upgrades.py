@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.users.model import AccountStatus
-from deskraft.statemachine.spaces.imports.model import NewPerson
+from deskraft.statemachine.imports.model import NewPerson
 from scripts.tools.seeds import seed_of_run
 from scripts.tools.simulator.nemesis.upgrades import NEWS
 from scripts.tools.simulator.world import Settings, World

@@ -17,9 +17,9 @@ from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, GiveUpDays, MoveSeries
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.imports.model import ImportBookings, ImportSeats, SeatsOfSpace
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings, ImportSeats, SeatsOfSpace
 from deskraft.statemachine.spaces.spaces import rules as spaces
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,

@@ -19,10 +19,10 @@ from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
 from deskraft.statemachine.booking.series.model import AnswerSeries, BookSeries, CancelSeries, GiveUpDays
 from deskraft.statemachine.context import EVENT_WORK
 from deskraft.statemachine.dispatch import RULES
+from deskraft.statemachine.imports.model import ImportBookings
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.inventory.model import DeleteSpace
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces.model import (

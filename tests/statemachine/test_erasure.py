@@ -37,10 +37,10 @@ from deskraft.statemachine.delivery.calendars.model import OpenCalendar
 from deskraft.statemachine.delivery.notifications.model import Burst, SetNotifications
 from deskraft.statemachine.delivery.sinks.model import OpenSink
 from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
+from deskraft.statemachine.imports.model import HeldRow
 from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.snapshot.personal_data import Erasure
 from deskraft.statemachine.snapshot.tables import TABLES
-from deskraft.statemachine.spaces.imports.model import HeldRow
 from deskraft.statemachine.spaces.spaces.model import PendingChange
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import SINCE, VERSION

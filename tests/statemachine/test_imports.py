@@ -11,8 +11,7 @@ from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, SetBlocked
 from deskraft.statemachine.booking.bookings.model import SeatBooked
-from deskraft.statemachine.limits import MAX_IMPORTED
-from deskraft.statemachine.spaces.imports.model import (
+from deskraft.statemachine.imports.model import (
     ImportBookings,
     Imported,
     ImportPeople,
@@ -20,6 +19,7 @@ from deskraft.statemachine.spaces.imports.model import (
     NewPerson,
     SeatsOfSpace,
 )
+from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, SeatRevised
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, NOW_CELL
 from tests.search_length import examples

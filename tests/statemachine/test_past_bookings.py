@@ -4,8 +4,8 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.statemachine.archive.rows import decode_personal
+from deskraft.statemachine.imports.model import History, ImportBookings, PastBooking
 from deskraft.statemachine.record import CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import History, ImportBookings, PastBooking
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL
 from tests.statemachine.support.bookings import import_item, import_result, world_for_imports

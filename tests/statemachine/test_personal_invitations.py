@@ -9,8 +9,8 @@ from deskraft.statemachine.accounts.personal_invitations.model import (
     InvitePeople,
     PersonalLink,
 )
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import DAY_MS, World
 from tests.statemachine.support.accounts import secret_hash
 from tests.statemachine.support.worlds import assert_valid

@@ -13,7 +13,7 @@ from deskraft.statemachine.dispatch import RULES
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.registry import rule
 
-AREAS = {"accounts", "booking", "cluster", "delivery", "spaces"}
+AREAS = {"accounts", "booking", "cluster", "delivery", "imports", "spaces"}
 
 
 def test_every_command_has_exactly_one_handler_in_its_own_package():

@@ -14,9 +14,9 @@ from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.undo import store
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.imports.model import ImportBookings
 from deskraft.statemachine.limits import EXACT_UNDO_MS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules, ZoneRules
 from scripts.tools.model.builders import HOUR
 from scripts.tools.model.passes import violations

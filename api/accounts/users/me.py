@@ -58,7 +58,7 @@ from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.users.model import ChangePassword, EndSessions, EraseAccount, User
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.series.model import Series
-from deskraft.statemachine.spaces.imports.updates import listing_of
+from deskraft.statemachine.imports.updates import listing_of
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import (
     BarredView,

@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable, Sequence
 
 from deskraft.api.booking.passes.amounts import stored_amount
-from deskraft.api.spaces.imports.reader.columns import names_plain_hours, remark_of
-from deskraft.api.spaces.imports.reader.errors import LineError, shortened
-from deskraft.api.spaces.imports.reader.table import Row
-from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.imports.reader.columns import names_plain_hours, remark_of
+from deskraft.api.imports.reader.errors import LineError, shortened
+from deskraft.api.imports.reader.table import Row
+from deskraft.api.imports.reader.vocabulary import meaning
 from deskraft.statemachine.booking.passes.units import UNITS, Unit
 from deskraft.wire.passes import TYPED_AMOUNT
 

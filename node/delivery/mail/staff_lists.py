@@ -10,7 +10,7 @@ from deskraft.node.delivery.mail.content import Fact, MailContent, plain
 from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.password_recovery.advice import recipient
 from deskraft.statemachine.accounts.password_recovery.model import Advice
-from deskraft.statemachine.spaces.imports.model import HeldRow
+from deskraft.statemachine.imports.model import HeldRow
 from deskraft.statemachine.state import State
 
 _ROWS_SHOWN = 20

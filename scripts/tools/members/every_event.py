@@ -84,8 +84,8 @@ from deskraft.statemachine.delivery.notifications.model import (
     RequestsWaiting,
 )
 from deskraft.statemachine.delivery.sinks.model import SinkChanged
+from deskraft.statemachine.imports.model import RowsHeld
 from deskraft.statemachine.protocol import Event
-from deskraft.statemachine.spaces.imports.model import RowsHeld
 from deskraft.statemachine.spaces.inventory.model import SeatDeleted, SpaceDeleted
 from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
 from deskraft.statemachine.spaces.pictures.model import PictureChanged

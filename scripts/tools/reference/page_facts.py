@@ -12,10 +12,10 @@ from deskraft.api.core.routing.endpoint import MAX_LIMIT
 from deskraft.api.core.routing.user_filters import MAX_SEARCH_CHARACTERS
 from deskraft.api.core.views.people import FOLDED_LETTERS
 from deskraft.api.delivery.events.routes import MAX_FILTER_WORDS
-from deskraft.api.spaces.imports import schemas
-from deskraft.api.spaces.imports.reader.decoding import ENCODINGS
-from deskraft.api.spaces.imports.reader.table import DATE_FIELDS
-from deskraft.api.spaces.imports.reader.times import ORDERS
+from deskraft.api.imports import schemas
+from deskraft.api.imports.reader.decoding import ENCODINGS
+from deskraft.api.imports.reader.table import DATE_FIELDS
+from deskraft.api.imports.reader.times import ORDERS
 from deskraft.node.delivery import brand
 from deskraft.node.delivery.mail import templates
 from deskraft.statemachine import limits

@@ -6,6 +6,7 @@ from itertools import pairwise
 
 from deskraft.statemachine.booking.assignments import admission
 from deskraft.statemachine.booking.assignments.model import ImportAssignments, NewAssignment
+from deskraft.statemachine.imports.rules import ADDED, UNCHANGED
 from deskraft.statemachine.limits import (
     MAX_ASSIGNMENTS,
     MAX_ASSIGNMENTS_PER_SPACE,
@@ -13,7 +14,6 @@ from deskraft.statemachine.limits import (
     MAX_IMPORTED,
 )
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.spaces.imports.rules import ADDED, UNCHANGED
 from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 

@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.assignments.model import (
     ReleaseDays,
 )
 from deskraft.statemachine.booking.waitlist.rules import serve_again
+from deskraft.statemachine.imports.rules import ADDED, summary
 from deskraft.statemachine.limits import (
     MAX_REASON_CHARS,
     MAX_RELEASED_DAYS,
@@ -36,7 +37,6 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import rule
-from deskraft.statemachine.spaces.imports.rules import ADDED, summary
 from deskraft.statemachine.spaces.spaces import rules as spaces
 from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid, day_start
 from deskraft.statemachine.store.occupancy import cells_between

@@ -36,6 +36,7 @@ from deskraft.statemachine.booking.passes.plans import (
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS, in_units
 from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_holders
+from deskraft.statemachine.imports.model import Imported
 from deskraft.statemachine.limits import (
     MAX_IMPORTED,
     MAX_PASS_AMOUNT,
@@ -46,7 +47,6 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.registry import rule, timer_handler
-from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE

@@ -10,6 +10,7 @@ from deskraft.statemachine.accounts.registration.model import Invitation, Regist
 from deskraft.statemachine.accounts.service_accounts.model import ServiceAccount
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import AccountStatus, User
+from deskraft.statemachine.imports.model import HeldRow
 from deskraft.statemachine.snapshot.frames import require
 from deskraft.statemachine.snapshot.personal_data import (
     ACTS_ON_OTHERS,
@@ -19,7 +20,6 @@ from deskraft.statemachine.snapshot.personal_data import (
     PersonalData,
 )
 from deskraft.statemachine.snapshot.tables.registry import table
-from deskraft.statemachine.spaces.imports.model import HeldRow
 from deskraft.statemachine.store.frozen_view import listed, records
 from deskraft.statemachine.store.tables import Tables
 

@@ -12,9 +12,9 @@ from struct import pack
 import openpyxl
 import pytest
 
-from deskraft.api.spaces.imports.reader.errors import LineError
-from deskraft.api.spaces.imports.reader.opening import open_table
-from deskraft.api.spaces.imports.reader.table import Options
+from deskraft.api.imports.reader.errors import LineError
+from deskraft.api.imports.reader.opening import open_table
+from deskraft.api.imports.reader.table import Options
 
 PRIVATE_METADATA = b"55.7558 N, 37.6173 E <script>alert(1)</script>"
 

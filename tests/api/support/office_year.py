@@ -15,14 +15,14 @@ from dataclasses import dataclass, field
 from unittest.mock import patch
 
 from deskraft.api.app import SERVICES
-from deskraft.api.spaces.imports import plans
+from deskraft.api.imports import plans
 from deskraft.statemachine.accounts.addresses import pause_cause
 from deskraft.statemachine.accounts.password_recovery.model import ResetAsked
 from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.statemachine.delivery.notifications.model import NotificationsSet
 from deskraft.statemachine.delivery.notifications.rules import addressee
-from deskraft.statemachine.spaces.imports.updates import listing_of
+from deskraft.statemachine.imports.updates import listing_of
 from tests.api.support.delivery import open_mail_sink
 
 API = "/api/v1"

@@ -30,8 +30,8 @@ from deskraft.statemachine.accounts.tokens.model import MakeToken
 from deskraft.statemachine.accounts.users.model import ChangePassword, SetBlocked
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, RequestCode, SetNotifications
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, mail_server
 from tests.node.transports.support.mail import SECRET, Post

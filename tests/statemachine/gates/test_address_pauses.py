@@ -20,8 +20,8 @@ from deskraft.statemachine.delivery.notifications.model import (
     SetNotifications,
 )
 from deskraft.statemachine.delivery.notifications.rules import addressee, meeting_settings
+from deskraft.statemachine.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
 from deskraft.statemachine.limits import ENTRY_WORK
-from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
 from deskraft.statemachine.store.tables import ApplyContext
 from scripts.tools.model.builders import DAY_MS, HOUR_MS
 from scripts.tools.model.snapshot_roundtrip import differences

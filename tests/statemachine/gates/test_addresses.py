@@ -20,8 +20,8 @@ from deskraft.statemachine.delivery.notifications.model import (
     SetNotifications,
 )
 from deskraft.statemachine.delivery.notifications.rules import addressee
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS, BURST_MS
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from tests.statemachine.support.account_model import PROVIDER, Life
 from tests.statemachine.support.meetings import VERA, due_invitations, weekly_meeting
 from tests.statemachine.support.worlds import send_ok

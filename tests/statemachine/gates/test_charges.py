@@ -24,9 +24,9 @@ from deskraft.statemachine.booking.passes.model import (
     StopPlan,
 )
 from deskraft.statemachine.booking.undo.model import RestoreBooking
+from deskraft.statemachine.imports.model import ImportBookings
 from deskraft.statemachine.limits import MAX_SWITCHES
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,

@@ -7,7 +7,7 @@ import pytest
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.assignments.model import AssignmentAffected
 from deskraft.statemachine.booking.bookings.model import BookingAffected
-from deskraft.statemachine.spaces.imports.model import ImportSeats, SeatsOfSpace
+from deskraft.statemachine.imports.model import ImportSeats, SeatsOfSpace
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.spaces.model import (
     CLOSED,

@@ -13,7 +13,7 @@ from deskraft.statemachine.accounts.tokens.model import MakeToken
 from deskraft.statemachine.accounts.users.model import Listing, SetBlocked, SetRole
 from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.state import restore
 from scripts.tools.benchmarks.worst.accounts import PROVIDER
 from scripts.tools.model.builders import DAY_MS, World

@@ -8,9 +8,9 @@ from deskraft.statemachine.accounts.password_recovery.model import Advice, AskRe
 from deskraft.statemachine.accounts.personal_invitations.model import InvitePeople, PersonalLink
 from deskraft.statemachine.accounts.users.model import Listing, Role, SetBlocked, SetRole, SetStaff
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
+from deskraft.statemachine.imports.updates import listing_of
 from deskraft.statemachine.limits import MAX_IMPORTED_UPDATES
-from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
-from deskraft.statemachine.spaces.imports.updates import listing_of
 from tests.statemachine.support.account_model import Life
 
 OLD, NEW = "ada@corp.example", "lovelace@corp.example"

@@ -19,8 +19,8 @@ from deskraft.statemachine.booking.series.model import (
     SeriesPlan,
 )
 from deskraft.statemachine.booking.undo.model import RestoreBooking
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, OPEN_CELL
 from tests.statemachine.support.accounts import log_in
 from tests.statemachine.support.bookings import WEEK, restore_booking

@@ -13,7 +13,7 @@ from deskraft.statemachine.cluster.keys.model import (
     RotateSigningKey,
 )
 from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
-from deskraft.statemachine.spaces.imports.model import (
+from deskraft.statemachine.imports.model import (
     ImportPeople,
 )
 from deskraft.statemachine.spaces.pictures.model import (

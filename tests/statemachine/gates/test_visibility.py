@@ -7,7 +7,7 @@ from deskraft.statemachine.accounts.choices.model import OwnChoices, ShowTo, Vis
 from deskraft.statemachine.accounts.registration.model import RegisterUser, RegistrationRule, SetRegistration
 from deskraft.statemachine.accounts.sso.model import Claims, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.versions import needed
 from scripts.tools.benchmarks.worst.accounts import PROVIDER
 from scripts.tools.model.builders import DAY_MS, World

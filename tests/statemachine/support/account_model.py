@@ -21,10 +21,10 @@ from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.accounts.users.model import Listing, PasswordChanged, SetBlocked
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.delivery.notifications.rules import addressee, meeting_settings
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
+from deskraft.statemachine.imports.updates import listing_of
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
-from deskraft.statemachine.spaces.imports.updates import listing_of
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import DAY_MS, HOUR_MS, World
 from tests.statemachine.support.accounts import CORP, SEALED

@@ -11,9 +11,9 @@ from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, MoveSeries
 from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaitlistEntry
+from deskraft.statemachine.imports.model import Imported
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import VERSION

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING
 
 from deskraft.client.cli import context
-from deskraft.client.cli.commands.spaces import table_reading
+from deskraft.client.cli.commands.imports import table_reading
 from deskraft.client.errors import Refused
 
 if TYPE_CHECKING:

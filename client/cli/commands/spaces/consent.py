@@ -15,7 +15,7 @@ import click
 
 from deskraft.client.admin.admin_spaces import Agreed, Premises, SpaceChange
 from deskraft.client.cli import context, render, terminal
-from deskraft.client.cli.commands.spaces import table_reading
+from deskraft.client.cli.commands.imports import table_reading
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.errors import Refused
 from deskraft.client.models import Booking, EndedAssignment, SpecialDays, ZoneMove

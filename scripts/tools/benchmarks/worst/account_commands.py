@@ -68,8 +68,8 @@ from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.calendars.model import CloseCalendar, OpenCalendar
 from deskraft.statemachine.delivery.notifications.model import unsubscribed
+from deskraft.statemachine.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.benchmarks.worst.accounts import PROVIDER, RECOVERY_HASHES, favourites
 from scripts.tools.benchmarks.worst.office import (

@@ -26,15 +26,15 @@ from deskraft.statemachine.booking.series.model import (
 )
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist
 from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
-from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import (
+from deskraft.statemachine.imports.model import (
     History,
     ImportBookings,
     ImportSeats,
     PastBooking,
     SeatsOfSpace,
 )
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk, RemoveKiosk
 from deskraft.statemachine.spaces.pictures.model import (

@@ -33,8 +33,8 @@ from deskraft.statemachine.booking.series.model import (
 from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.imports.model import ImportBookings
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
 from deskraft.statemachine.store.timers import CHANGE_DUE, INVITATION_DUE, MEETING_DUE, SERIES_DUE

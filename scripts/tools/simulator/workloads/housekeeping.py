@@ -51,9 +51,9 @@ from deskraft.statemachine.delivery.notifications.model import (
     SetNotifications,
 )
 from deskraft.statemachine.delivery.sinks import model as sinks
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk, RemoveKiosk
 from deskraft.statemachine.spaces.pictures.model import AddPicturePart, PutPicture, RemovePicture
 from deskraft.statemachine.spaces.spaces.model import (

@@ -14,7 +14,7 @@ from deskraft.statemachine.accounts.personal_invitations.model import (
 )
 from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewGroup, NewPerson
+from deskraft.statemachine.imports.model import ImportPeople, NewGroup, NewPerson
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.user_actions import Chosen, Person

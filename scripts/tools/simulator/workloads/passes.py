@@ -25,9 +25,9 @@ from deskraft.statemachine.booking.passes.model import (
     StopPlan,
 )
 from deskraft.statemachine.booking.passes.units import Unit
+from deskraft.statemachine.imports.model import ImportBookings
 from deskraft.statemachine.limits import EXACT_UNDO_MS, MAX_CELL
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, ReviseSpace, SpaceRevised
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State

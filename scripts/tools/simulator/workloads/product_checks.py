@@ -56,10 +56,10 @@ from deskraft.statemachine.booking.waitlist.model import (
     WaitlistEntry,
 )
 from deskraft.statemachine.delivery.notifications.model import ColleagueBooked
+from deskraft.statemachine.imports.model import ImportBookings, Imported, ImportPeople
 from deskraft.statemachine.limits import EXACT_UNDO_MS
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import ImportBookings, Imported, ImportPeople
 from deskraft.statemachine.spaces.spaces.model import SeatRevised, SpaceRevised
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.deadlines import deadline_complaints

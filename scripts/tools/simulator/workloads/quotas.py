@@ -17,9 +17,7 @@ from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimit
 from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.cluster.organisation.model import Logo, SeedOrganisation, SetOrganisation
-from deskraft.statemachine.limits import MAX_CELL
-from deskraft.statemachine.record import CELL_MINUTES, CELLS_PER_DAY
-from deskraft.statemachine.spaces.imports.model import (
+from deskraft.statemachine.imports.model import (
     History,
     ImportBookings,
     ImportPeople,
@@ -28,6 +26,8 @@ from deskraft.statemachine.spaces.imports.model import (
     PastBooking,
     SeatsOfSpace,
 )
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MINUTES, CELLS_PER_DAY
 from deskraft.statemachine.spaces.pictures.model import AddPicturePart, PutPicture
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from deskraft.statemachine.accounts.personal_invitations.model import AcceptInvitation, InvitePeople
 from deskraft.statemachine.accounts.users.model import Listing
-from deskraft.statemachine.spaces.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
+from deskraft.statemachine.imports.model import HeldRow, HeldRows, ImportPeople, NewPerson
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.invitations import NEWCOMERS, RECENT

@@ -1,0 +1,39 @@
+"""Import jobs with small parts, and a token for nightly staff lists."""
+
+import pytest
+from msgspec import msgpack
+
+from deskraft.api.imports.jobs import parsing, runner, worker
+from tests.api.support.accounts import scoped_token
+from tests.api.support.imports import import_table
+from tests.api.support.second_factors import enrol_app
+from tests.api.support.staff_lists import HEAD, OTHERS, administer, staff_row
+
+
+@pytest.fixture
+def small_parts(monkeypatch):
+    """Use parts of ten rows, and run the parser worker in-process instead of in a subprocess."""
+
+    async def parse(task, chunks, progress):
+        messages = []
+        worker.parse(task, b"".join(chunks), lambda each: messages.append(msgpack.encode(each)))
+        return parsing.collect(task, iter(messages).__next__, progress)
+
+    monkeypatch.setattr(parsing, "parse", parse)
+    monkeypatch.setattr(runner, "PART_ROWS", 10)
+    monkeypatch.setattr(runner, "_RETRY_SECONDS", 0)
+
+
+@pytest.fixture
+async def cron_token(node):
+    """Return a token for staff lists, in an office that requires second factors. Ida is an administrator who has not joined."""
+    await import_table(node, "people", HEAD + OTHERS + staff_row())
+    await administer(node, "ida", "promote")
+    await node.register("alice")
+    await administer(node, "alice", "promote")
+    alice = await enrol_app(node, (await node.tokens("alice"))["access_token"])
+    assert (await node.put("/api/v1/admin/factor-policy", {"required_of": "admins"}, alice.token)).ok
+    node.wide = await scoped_token(node, alice.token, "admin:people")
+    node.importer = await scoped_token(node, alice.token, "admin:staff-list")
+    node.replica.advance(3_600)
+    return node.importer
