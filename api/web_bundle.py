@@ -56,8 +56,8 @@ _QUOTED = re.compile(r'"([\w.-]+)"')
 # Matches a translation key that is built at run time, as in `app.${connection}`.
 _KEY_TEMPLATE = re.compile(r"`((?:[\w.-]|\$\{[^{}`]*\})+)`")
 _PLACEHOLDER = re.compile(r"\$\{.*?\}")
-# Scripts in this folder name their translations without the prefix, which `t` in forms.js adds.
-_ADMIN_FOLDER = "screens/admin/"
+# Scripts with these paths name their translations without the prefix, which `t` in forms.js adds.
+_ADMIN_PATHS = ("screens/admin/", "lib/forms.js")
 _ADMIN_PREFIX = "admin."
 
 
@@ -153,7 +153,7 @@ def used_keys(scripts: Mapping[str, str], keys: Iterable[str]) -> set[str]:
     literals: set[str] = set()
     patterns: set[str] = set()
     for path, script in scripts.items():
-        prefixes = ("", _ADMIN_PREFIX) if path.startswith(_ADMIN_FOLDER) else ("",)
+        prefixes = ("", _ADMIN_PREFIX) if path.startswith(_ADMIN_PATHS) else ("",)
         literals.update(prefix + key for prefix in prefixes for key in _QUOTED.findall(script))
         for template in _KEY_TEMPLATE.findall(script):
             parts = _PLACEHOLDER.split(template)

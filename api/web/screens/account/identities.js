@@ -2,10 +2,10 @@
 
 import { BASE_PATH } from "../../lib/base_path.js";
 import { acts, card, item, itemList, riskyButton, rowButton } from "../../lib/components.js";
+import { field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { renew } from "../../lib/session.js";
-import { field, form } from "../admin/forms.js";
 import { passwordField } from "./password.js";
 
 const PATH = "/api/v1/me/identities";

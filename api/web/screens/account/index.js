@@ -17,13 +17,13 @@ import {
 } from "../../lib/components.js";
 import { el, find, icon } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
+import { exactInput, field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { endBy, user } from "../../lib/session.js";
 import { localMoment, nearMoment } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
-import { exactInput, field, form } from "../admin/forms.js";
 import { factorsCard } from "../factors/card.js";
 import { hasPassword, showIdentities } from "./identities.js";
 import { messagesCard } from "./messages.js";

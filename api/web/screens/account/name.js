@@ -1,12 +1,12 @@
 // The account card for editing the user's display name.
 
 import { editSender } from "../../lib/edits.js";
+import { field, fullNameInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { renew, user } from "../../lib/session.js";
 import { toast } from "../../lib/ui.js";
 import { guardFields } from "../../lib/unsaved.js";
-import { field, fullNameInput } from "../admin/forms.js";
 import { formCard } from "./password.js";
 
 export function nameCard() {

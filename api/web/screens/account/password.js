@@ -6,12 +6,12 @@ import { acts, card, errorLine, reportIn, ValidationError } from "../../lib/comp
 import { submitting } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { MAX_PASSWORD, MIN_PASSWORD } from "../../lib/facts.js";
+import { exactInput, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
 import { button, problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
-import { exactInput, field } from "../admin/forms.js";
 
 const WEAK = {
   characters: "account.weakLength",

@@ -3,12 +3,12 @@
 import { submitting } from "../../lib/dialog.js";
 import { byId, el, fill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
+import { field } from "../../lib/forms.js";
 import { onLanguage, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { hash, route } from "../../lib/route.js";
 import { onUser, renew, user } from "../../lib/session.js";
 import { button, toast } from "../../lib/ui.js";
-import { field } from "../admin/forms.js";
 import { codeInput } from "../factors/prove.js";
 
 const PATH = "/api/v1/me/notifications";

@@ -5,11 +5,11 @@ import { saveLocale } from "../../lib/account_locale.js";
 import { card } from "../../lib/components.js";
 import { mayLeave } from "../../lib/dialog.js";
 import { choice, el } from "../../lib/dom.js";
+import { field } from "../../lib/forms.js";
 import { language, languages, switchLanguage, translate } from "../../lib/i18n.js";
 import { THEMES, theme, useTheme } from "../../lib/theme.js";
 import { chosenTimeFormat, useTimeFormat } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
-import { field } from "../admin/forms.js";
 
 /** Build the card with the language, time format and theme selectors. */
 export function lookCard() {

@@ -3,6 +3,7 @@
 
 import { acts, item, itemList, loadingCard, riskyButton, ValidationError } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
+import { checkboxes, checkedIn, field, fieldset, form, showOnce, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { api } from "../../lib/requests.js";
@@ -10,7 +11,6 @@ import { user } from "../../lib/session.js";
 import { spaceName, spaces } from "../../lib/spaces.js";
 import { dayName } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
-import { checkboxes, checkedIn, field, fieldset, form, showOnce, textInput } from "../admin/forms.js";
 
 const PATH = "/api/v1/me/tokens";
 const SCOPES = ["bookings:read", "bookings:write"];

@@ -2,10 +2,10 @@
 
 import { loadingCard } from "../../lib/components.js";
 import { choice, el } from "../../lib/dom.js";
+import { check, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { busy, toast } from "../../lib/ui.js";
-import { check, field } from "../admin/forms.js";
 
 const PATH = "/api/v1/me/visibility";
 const DIRECTORY = "/api/v1/me/directory";

@@ -1,7 +1,7 @@
 // The question of what happens to the bookings that a change affects, for administrators and the front desk.
 
 import { el } from "../../lib/dom.js";
-import { check, fieldset, form, reasonField, t, textInput } from "./forms.js";
+import { check, fieldset, form, reasonField, t, textInput } from "../../lib/forms.js";
 
 /**
  * Ask whether to keep or cancel `count` bookings, of which `rows` lists the first. `sentence` introduces them, and

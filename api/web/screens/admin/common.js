@@ -2,15 +2,15 @@
 
 import { pageHead } from "../../lib/components.js";
 import { el, fill, find, icon } from "../../lib/dom.js";
+import { t } from "../../lib/forms.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { today, zoneHere } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { showWarnings } from "../passes/parts.js";
-import { t } from "./forms.js";
 
+export * from "../../lib/forms.js";
 export * from "./changes.js";
-export * from "./forms.js";
 export * from "./limits.js";
 export * from "./texts.js";
 

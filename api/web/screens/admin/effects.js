@@ -1,9 +1,9 @@
 // Describes what a previewed change of a space does besides affecting bookings. The server decides all of it.
 
 import { el } from "../../lib/dom.js";
+import { t } from "../../lib/forms.js";
 import { datesText } from "../../lib/pickers.js";
 import { nameOf } from "../../lib/session.js";
-import { t } from "./forms.js";
 import { hoursText, span, whoseText } from "./texts.js";
 
 function listed(sentence, rows) {

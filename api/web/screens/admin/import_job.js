@@ -6,9 +6,9 @@ import { apiRequest, origins } from "../../lib/api.js";
 import { pause } from "../../lib/clock.js";
 import { ValidationError } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
+import { t } from "../../lib/forms.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { button } from "../../lib/ui.js";
-import { t } from "./forms.js";
 import { base64Of } from "./table_file.js";
 
 const JOBS = "/api/v1/admin/import-jobs";

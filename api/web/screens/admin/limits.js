@@ -2,7 +2,7 @@
 // accepted bookings.
 
 import { el } from "../../lib/dom.js";
-import { folded, t } from "./forms.js";
+import { folded, t } from "../../lib/forms.js";
 import { numberSetting, sentenceText, switchSetting, UNITS } from "./sentences.js";
 
 const HOUR = 60;

@@ -1,8 +1,8 @@
 // The dialog for the limits of a group or person. Each field shows the value in force, and is inherited until it is edited.
 
 import { el, fill } from "../../lib/dom.js";
+import { check, form, t } from "../../lib/forms.js";
 import { button } from "../../lib/ui.js";
-import { check, form, t } from "./forms.js";
 import { arranged, LIMITS, limitSetting, linkOneSeat } from "./limits.js";
 import { switchSetting } from "./sentences.js";
 

@@ -6,6 +6,7 @@ import { confirmDialog } from "../../lib/dialog.js";
 import { el, fill } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { MAX_PAGE } from "../../lib/facts.js";
+import { copyField, field, form, showOnce, t } from "../../lib/forms.js";
 import { apiLanguage, translate } from "../../lib/i18n.js";
 import { allPages } from "../../lib/pages.js";
 import { api } from "../../lib/requests.js";
@@ -13,7 +14,6 @@ import { isSample } from "../../lib/sample_texts.js";
 import { nameOf } from "../../lib/session.js";
 import { nearMoment } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
-import { copyField, field, form, showOnce, t } from "./forms.js";
 
 const MAX_LISTED = 50; // with more links than this, the dialog offers only the CSV download
 const MAX_COUNTED = 1000;

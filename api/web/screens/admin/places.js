@@ -1,12 +1,12 @@
 // Form fields that list a new space's desks and meeting rooms, used in the setup guide and the "New space" dialog.
 
 import { el } from "../../lib/dom.js";
+import { changedOf, field, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { floorsOf } from "../../lib/spaces.js";
 import { button } from "../../lib/ui.js";
 import { MAX_CAPACITY } from "./facts.js";
-import { changedOf, field, t } from "./forms.js";
 import { USUAL_CAPACITY } from "./rooms.js";
 import { changeSeats, removalOf } from "./seat_forms.js";
 import { checkedNames, nameKey, seatListField, seatListOf } from "./seat_list.js";

@@ -3,8 +3,8 @@
 
 import { ValidationError } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
+import { field, t } from "../../lib/forms.js";
 import { MAX_SEATS } from "./facts.js";
-import { field, t } from "./forms.js";
 
 const MAX_NAME = 100;
 const MAX_PREVIEWED = 12; // a range with more names than this is abbreviated in the preview

@@ -1,9 +1,9 @@
 // Form controls for a setting: a switch plus a sentence with a number field, such as "At most [20] [hours] a week".
 
 import { choice, el } from "../../lib/dom.js";
+import { t } from "../../lib/forms.js";
 import { locale, translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
-import { t } from "./forms.js";
 
 const MAX_STORED = 100_000; // Upper limit for any number in a policy.
 const GAP = "\n"; // Placeholder that marks the position of the input fields in a translated sentence.

@@ -2,10 +2,10 @@
 
 import { ValidationError } from "../../lib/components.js";
 import { choice, el } from "../../lib/dom.js";
+import { field, folded, t } from "../../lib/forms.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { DATE_FIELDS, DATE_ORDERS, ENCODINGS, MAX_FILE_BYTES, MAX_MAPPED_COLUMNS } from "./facts.js";
-import { field, folded, t } from "./forms.js";
 
 const ACCEPTED = ".csv,.tsv,.txt,.xls,.xlsx,text/csv";
 const COUNTS = [

@@ -1,12 +1,12 @@
 // Helpers that format a space's times, opening hours, limits and zones for the admin screens.
 
 import { WEEKDAYS } from "../../lib/facts.js";
+import { t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOptions } from "../../lib/names.js";
 import { weekdayName } from "../../lib/pickers.js";
 import { fieldTexts } from "../../lib/spaces.js";
 import { DAY_MS, dayName, localText, spanName, timeName } from "../../lib/time.js";
-import { t } from "./forms.js";
 import { sentenceText, UNITS } from "./sentences.js";
 
 /** Return the number of desks and rooms as text, such as "40 desks · 2 meeting rooms". */

@@ -3,9 +3,9 @@
 import { authOptions } from "../../lib/accounts.js";
 import { dialog, whenClosed } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
+import { copyField } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { isAdmin } from "../../lib/session.js";
-import { copyField } from "../admin/forms.js";
 import { invite } from "../admin/invitations.js";
 
 /**

@@ -2,9 +2,9 @@
 
 import { load, ValidationError } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
+import { field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { clock } from "../../lib/time.js";
-import { field } from "../admin/forms.js";
 import { readSlots } from "../book/availability.js";
 import { Day, lengthOf } from "../book/day.js";
 import { closedText } from "../book/sentences.js";

@@ -14,6 +14,7 @@ import {
 } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
 import { choice, el, fill } from "../../lib/dom.js";
+import { check, copyField, field, form, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
@@ -21,7 +22,6 @@ import { isAdmin } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
 import { button, empty, openButton, toast } from "../../lib/ui.js";
-import { check, copyField, field, form, textInput } from "../admin/forms.js";
 import { tendedSpace } from "../desk/actions.js";
 import { codePath, qrCode } from "./parts.js";
 

@@ -4,13 +4,13 @@ import { acts, item, itemList, loadingCard, riskyButton, rowButton } from "../..
 import { confirmDialog, dialog, whenClosed } from "../../lib/dialog.js";
 import { byId, clear, el, find } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
+import { field, form, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { dayName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
 import { lastUsed } from "../account/tokens.js";
-import { field, form, textInput } from "../admin/forms.js";
 import { qrCode } from "../door/parts.js";
 import { resumeJoining } from "../join/finish.js";
 import { createPasskey, worksHere } from "./passkeys.js";

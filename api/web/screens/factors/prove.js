@@ -4,12 +4,12 @@ import { factors } from "../../lib/api.js";
 import { errorLine, reportIn } from "../../lib/components.js";
 import { dialog, submitting, whenClosed } from "../../lib/dialog.js";
 import { byId, clear, el } from "../../lib/dom.js";
+import { exactInput, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { BROWSER, Dismissed, signIn } from "../../lib/session.js";
 import { button, problemText } from "../../lib/ui.js";
-import { exactInput, field } from "../admin/forms.js";
 import { getPasskey, worksHere } from "./passkeys.js";
 
 const AUTH = "/api/v1/auth";

@@ -5,6 +5,7 @@ import { origin } from "../../lib/api.js";
 import { loadingCard, riskyButton } from "../../lib/components.js";
 import { confirmDialog, submitting } from "../../lib/dialog.js";
 import { choice, el, find, setOptions } from "../../lib/dom.js";
+import { check, copyField, field, whenChanged } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOptions } from "../../lib/names.js";
 import { api } from "../../lib/requests.js";
@@ -12,7 +13,6 @@ import { isStaff } from "../../lib/session.js";
 import { labelOf, spaceName, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
-import { check, copyField, field, whenChanged } from "../admin/forms.js";
 
 const PATH = "/api/v1/me/calendars";
 

@@ -4,12 +4,12 @@
 import { keepLanguage } from "../../lib/account_locale.js";
 import { logIn } from "../../lib/accounts.js";
 import { el } from "../../lib/dom.js";
+import { field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { nameOf } from "../../lib/session.js";
 import { formCard, newPasswordField } from "../account/password.js";
-import { field } from "../admin/forms.js";
 
 export function acceptCard(code, account) {
   const { login, email } = account;

@@ -4,13 +4,13 @@ import { authOptions } from "../../lib/accounts.js";
 import { card, loadInto } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
 import { MAX_ADDRESS } from "../../lib/facts.js";
+import { exactInput, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { needLogIn, user } from "../../lib/session.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { formCard, newPasswordField } from "../account/password.js";
-import { exactInput, field } from "../admin/forms.js";
 
 const PATH = "/api/v1/auth/reset";
 

@@ -1,10 +1,10 @@
 // The days off dialog, which cancels all of the user's bookings and waitlist entries in a date range.
 
 import { el, fill } from "../../lib/dom.js";
+import { form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { dateOf } from "../../lib/time.js";
-import { form } from "../admin/forms.js";
 import { confirmExpired } from "../passes/refund.js";
 import { roomOf } from "../rooms/attendees.js";
 import { lacksMail } from "../rooms/unmailed.js";

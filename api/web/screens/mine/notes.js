@@ -1,10 +1,10 @@
 // The dialog that edits a booking's subject and its note for staff. A desk booking's subject is private to its owner.
 
 import { editSender } from "../../lib/edits.js";
+import { field, form, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
-import { field, form, textInput } from "../admin/forms.js";
 import { roomOf } from "../rooms/attendees.js";
 import { placeName } from "./labels.js";
 

@@ -1,11 +1,11 @@
 // The dialog in which staff correct a balance, or one pack or month of it.
 
 import { choice, el, find } from "../../lib/dom.js";
+import { check, field, fieldset, form, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { daysAfter } from "../../lib/time.js";
-import { check, field, fieldset, form, textInput } from "../admin/forms.js";
 import { amountInput, amountOf } from "./grant_fields.js";
 import { holderOf, holderText, termsText } from "./parts.js";
 

@@ -3,12 +3,12 @@
 import { ValidationError } from "../../lib/components.js";
 import { choice, el } from "../../lib/dom.js";
 import { PASS_UNITS } from "../../lib/facts.js";
+import { check, field, folded, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { dateInput } from "../../lib/pickers.js";
 import { earliestToday } from "../../lib/time.js";
-import { check, field, folded, textInput } from "../admin/forms.js";
 
 export const amountInput = () =>
   numberInput({ name: "amount", required: true, min: 0, max: 100_000, isDecimal: true });

@@ -1,10 +1,10 @@
 // The choice of another room in the dialog that books a meeting, after somebody else has taken the room.
 
 import { choice, setOptions } from "../../lib/dom.js";
+import { field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { clock, dateOf, dayName, hoursName } from "../../lib/time.js";
-import { field } from "../admin/forms.js";
 
 const nameOf = (offer) =>
   `${offer.label} · ${dayName(offer.starts_at)}, ${hoursName(offer.starts_at, offer.ends_at)}`;

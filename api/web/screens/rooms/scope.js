@@ -1,8 +1,8 @@
 // The scope of a change to a series: "one" date, the "rest" (this and later dates) or "all" dates.
 
 import { choice } from "../../lib/dom.js";
+import { field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
-import { field } from "../admin/forms.js";
 
 /**
  * Return the distinct scopes, as [scope, text], for a booking with `earlier` and `later` other upcoming dates in its series.

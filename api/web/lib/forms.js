@@ -1,12 +1,12 @@
-// Form fields, form dialogs and settings forms for the admin screens. Some other screens use them too.
+// Form fields, form dialogs and settings forms.
 
-import { errorLine, reportIn, rowButton } from "../../lib/components.js";
-import { dialog, submitting, whenClosed } from "../../lib/dialog.js";
-import { el, findAll } from "../../lib/dom.js";
-import { translate } from "../../lib/i18n.js";
-import { timeName } from "../../lib/time.js";
-import { button, toast } from "../../lib/ui.js";
-import { guardFields } from "../../lib/unsaved.js";
+import { errorLine, reportIn, rowButton } from "./components.js";
+import { dialog, submitting, whenClosed } from "./dialog.js";
+import { el, findAll } from "./dom.js";
+import { translate } from "./i18n.js";
+import { timeName } from "./time.js";
+import { button, toast } from "./ui.js";
+import { guardFields } from "./unsaved.js";
 
 export const t = (key, values) => translate(`admin.${key}`, values);
 
