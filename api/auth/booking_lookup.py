@@ -87,7 +87,8 @@ async def completed(replica: Replica, session_id: str, command: Command | None, 
     # This is a retry, and the booking has been archived since the first response.
     if isinstance(result, Booking) and result.id not in state.bookings.by_id:
         for archived in await find_bookings(replica, [result.id]):
-            return replace(outcome, result=with_details(result, state.bookings.details_of(archived), ()))
+            details = state.bookings.details_of(archived)
+            return replace(outcome, result=with_details(result, details, state.bookings.history_of(archived)))
     return outcome
 
 

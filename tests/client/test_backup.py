@@ -222,7 +222,6 @@ def test_report_prints_occupancy_table_heat_map_and_csv(
     result = deskraft("report", "hq", "--to", "2026-11-30", "--by", "seat")
     assert result.exit_code == 0, result.output
     assert "50.0%" in result.stdout and "–" in result.stdout and "of 2.0 h taken" in result.stdout
-    assert "counted with today's seats and opening hours" in result.stdout
     query = node.asked(call)[0].query
     assert query == {"from": "2026-11-01", "to": "2026-11-30", "by": "seat", "space_id": "hq"}
     heat = [

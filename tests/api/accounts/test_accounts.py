@@ -55,7 +55,10 @@ async def test_register_login_and_get_own_profile(node: Node) -> None:
     assert {"access_token", "token_type", "expires_in", "refresh_token", "device_token"} == set(tokens)
     assert (tokens["token_type"], tokens["expires_in"]) == ("Bearer", 900)
     answer = await node.get(ME, tokens["access_token"])
-    assert (200, user | {"staff_of": [], "groups": []}) == (answer.status, await answer.json())
+    assert (200, user | {"staff_of": [], "groups": [], "emails_paused": None}) == (
+        answer.status,
+        await answer.json(),
+    )
 
 
 @pytest.mark.parametrize("other", ["alice", "ALICE", "Ａｌｉｃｅ"])

@@ -1,13 +1,16 @@
-"""Import jobs with small parts, and a token for nightly staff lists."""
+"""Import jobs with small parts, a token for nightly staff lists, and the offices of the booking tests."""
 
 import pytest
 from msgspec import msgpack
 
 from deskraft.api.imports.jobs import parsing, runner, worker
+from tests.api.booking.conftest import mails, office, room_office
 from tests.api.support.accounts import scoped_token
 from tests.api.support.imports import import_table
 from tests.api.support.second_factors import enrol_app
 from tests.api.support.staff_lists import HEAD, OTHERS, administer, staff_row
+
+__all__ = ["mails", "office", "room_office"]
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""The offices of the booking tests, for changes and imports that meet passes and meetings."""
+"""The offices of the booking tests, for changes that meet passes and meetings."""
 
 from tests.api.booking.conftest import mails, office, room_office
 

@@ -56,7 +56,7 @@ def invitation(rule: str, pattern: datetime, starts: list[datetime]) -> Received
 
 @pytest.fixture(autouse=True)
 def same_zone_data(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(itip, "ZoneInfo", bundled_zone)
+    monkeypatch.setattr(itip, "zone_of", bundled_zone)
 
 
 @pytest.mark.parametrize(

@@ -263,7 +263,7 @@ def last_day(who: str, day: str | None, clear: bool) -> None:
 
     \b
     Examples:
-      deskraft user last-day annie 2026-12-31
+      deskraft user last-day annie "$(date -I -d '30 days')"
       deskraft user last-day annie --clear
     """
     if bool(day) == clear:
