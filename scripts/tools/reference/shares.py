@@ -270,7 +270,7 @@ SELF_EXPLAINING = re.compile(
 )
 # Limits in these modules need no declaration, because only operators, administrators and peer nodes can reach them.
 NOT_FOR_MEMBERS = re.compile(
-    r"node\.(backup\.(skipping|verify)|config|storage|transport|snapshot_transfer|raft\.(?!proposals|read_index|command_costs))|api\.spaces\.(imports|pictures)\."
+    r"node\.(backup\.(skipping|verify)|config|storage|transport|snapshot_transfer|raft\.(?!proposals|read_index|command_costs))|api\.(imports|spaces\.pictures)\."
 )
 
 
