@@ -3,18 +3,80 @@
 from __future__ import annotations
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from deskraft.api.core.problems import ApiError
-from deskraft.api.spaces.spaces.schemas import OverrideBody
+from deskraft.api.spaces.spaces.schemas import OverrideBody, SpaceChangeBody
 from deskraft.statemachine.spaces.spaces.model import GroupPolicy, Policy, SpaceRules
-from deskraft.statemachine.spaces.spaces.overrides import BITS, Override, merged, set_fields, stored_form
+from deskraft.statemachine.spaces.spaces.overrides import (
+    BITS,
+    Override,
+    merged,
+    overrides_for,
+    set_fields,
+    stored_form,
+)
+from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 
 
-def begins_desk_days(
-    before: Policy, after: Policy, rules_before: SpaceRules, rules_after: SpaceRules
-) -> bool:
-    """Return whether a change makes a desk cost a desk day. One desk day pays for all of a user's desks on its date."""
+def with_one_seat(state: State, body: SpaceChangeBody, before: SpaceRules, after: SpaceRules) -> SpaceRules:
+    """Return a space's new rules, with one seat at a time for everyone whose desks begin to cost desk days.
+
+    A group gets the limit as its own. A user's limits are no part of the space's rules, so they inherit it from the space.
+    """
+    choice = UNSET if body.policy is UNSET else body.policy.one_seat_at_a_time
+    if choice is False:
+        return after
+    if _lacks_one_seat(before.policy, after.policy, before, after):
+        after = _limited(after)
+    bodies = [] if body.group_policies is UNSET else body.group_policies
+    decided = {each.group for each in bodies if _changes(each.policy).get("one_seat_at_a_time") is not None}
+    entries = (
+        entry if entry.group_id in decided else _group_with_one_seat(entry, before, after)
+        for entry in after.group_policies
+    )
+    after = replace(after, group_policies=tuple(entries))
+    limited = _limited(after)
+    if after in (before, limited):
+        return after
+    for group_ids, own in _own_limits(state, after.space_id):
+        old, new, cured = (
+            merged(rules.policy, overrides_for(rules, group_ids, own)) for rules in (before, after, limited)
+        )
+        if cured.one_seat_at_a_time and _lacks_one_seat(old, new, before, after):
+            return limited
+    return after
+
+
+def _limited(rules: SpaceRules) -> SpaceRules:
+    return replace(rules, policy=replace(rules.policy, one_seat_at_a_time=True))
+
+
+def _group_with_one_seat(entry: GroupPolicy, before: SpaceRules, after: SpaceRules) -> GroupPolicy:
+    old = merged(before.policy, overrides_for(before, {entry.group_id}))
+    if not _lacks_one_seat(old, merged(after.policy, [entry]), before, after):
+        return entry
+    return GroupPolicy(entry.group_id, *stored_form(set_fields(entry) | {"one_seat_at_a_time": True}))
+
+
+def _own_limits(state: State, space_id: str) -> set[tuple[tuple[str, ...], Override]]:
+    """Return the distinct pairs of a user's groups and own limits in a space."""
+    return {
+        (state.accounts.groups_of(limits.user_id), own)
+        for limits in state.accounts.own_limits.values()
+        for own in limits.policies
+        if own.space_id == space_id
+    }
+
+
+def _lacks_one_seat(before: Policy, after: Policy, rules_before: SpaceRules, rules_after: SpaceRules) -> bool:
+    """Return whether a change makes a desk cost a desk day while several desks are allowed at once.
+
+    One desk day pays for all of a user's desks on its date.
+    """
+    if after.one_seat_at_a_time:
+        return False
     begins_passes = after.passes_required and not before.passes_required
     return _charges_desk_days(after, rules_after) and (
         begins_passes or not _charges_desk_days(before, rules_before)
@@ -43,8 +105,7 @@ def override_after(
     after = merged(base, [GroupPolicy("", *stored_form(own_fields))])
     if version < SINCE["OwnPolicy.inherited"]:
         own_fields = {name: getattr(after, name) for name in BITS}
-    is_open = changes.get("one_seat_at_a_time") is None and not after.one_seat_at_a_time
-    if is_open and begins_desk_days(before, after, rules, rules):
+    if changes.get("one_seat_at_a_time") is None and _lacks_one_seat(before, after, rules, rules):
         own_fields["one_seat_at_a_time"] = True
     return stored_form(own_fields)
 

@@ -131,6 +131,28 @@ async def test_passes_for_all_desks_turn_one_seat_at_a_time_on_beside_a_paid_zon
     assert in_force(office).one_seat_at_a_time
 
 
+@pytest.mark.parametrize("set_limits", [set_own, set_team])
+@pytest.mark.parametrize(
+    ("limits", "change", "is_limited"),
+    [
+        ({"passes_required": True}, {"desks_by_hour": False}, True),
+        ({"desks_by_hour": False}, {"passes_required": True}, True),
+        ({"desks_by_hour": False}, {"passes_required": True, "one_seat_at_a_time": False}, False),
+        ({"weekly_minutes": 600}, {"passes_required": True}, False),
+    ],
+)
+async def test_desk_days_that_begin_by_inheritance_turn_one_seat_at_a_time_on(
+    office, set_limits, limits, change, is_limited
+):
+    await office.set(policy={"passes_required": False, "desks_by_hour": True, "one_seat_at_a_time": False})
+    await set_limits(office, **limits)
+    assert not in_force(office).one_seat_at_a_time
+    await office.set(policy=change)
+    assert in_force(office).one_seat_at_a_time == is_limited
+    if set_limits is set_team:
+        assert not office.node.replica.state.spaces.rules["hq"].policy.one_seat_at_a_time
+
+
 async def test_one_desk_day_books_one_desk_after_a_switch_from_hours(office):
     await office.set(policy={"desks_by_hour": True, "one_seat_at_a_time": False, "approval_minutes": 0})
     await set_own(office, desks_by_hour=False)
