@@ -26,7 +26,8 @@ class LastDays:
     def ending(self, user_id: str) -> Leaving | None:
         """Return what ends the membership of a person who has left or is missing, or None if nothing is left to end.
 
-        An account that is blocked and holds no desk needs no last day, and a list may name thousands of those.
+        An account that an earlier list has blocked, and that holds no desk, gets no last day. A list may name thousands
+        who left before last days were stored, and would be refused for changing too many accounts.
         """
         state = self._state
         if not self.are_stored or user_id not in state.accounts.users:
@@ -34,7 +35,9 @@ class LastDays:
         departure = state.departures.by_user.get(user_id)
         if departure is not None:
             return None if departure.has_ended else Leaving(has_ended=True)
-        if is_blocked(state, user_id) and not desks.holds_desks(state, user_id):
+        listing = listing_of(state, user_id)
+        is_repeated = listing.has_left or bool(listing.blocked_at_ms)
+        if is_repeated and is_blocked(state, user_id) and not desks.holds_desks(state, user_id):
             return None
         return Leaving(has_ended=True)
 

@@ -248,6 +248,26 @@ async def test_suspended_person_who_then_leaves_loses_the_desks(office, row):
     assert (await standing(office), await office.desks()) == ((True, office.day(10)), [])
 
 
+@pytest.mark.parametrize("row", [{"status": "left"}, {"status": None, "sync": True}])
+async def test_person_who_is_blocked_by_hand_and_then_leaves_gets_a_last_day_once(office, row):
+    await office.send_list(adopt=True)
+    assert (await office.node.post(f"{USERS}/{office.alice_id}/block", {}, office.admin)).ok
+    await office.send_list(**row, adopt=True)
+    await office.go_to(2, 12)
+    view = await office.send_list(**row, adopt=True)
+    assert (view["left"], view["changed"], await standing(office)) == (0, 0, (True, office.day(0)))
+
+
+@pytest.mark.parametrize("row", [{"status": "left"}, {"status": None, "sync": True}])
+async def test_list_that_repeats_a_leaver_from_before_the_upgrade_changes_nothing(office, row):
+    office.state.version = 10
+    await office.send_list(adopt=True)
+    await office.send_list(**row, adopt=True)
+    office.state.version = 11
+    view = await office.send_list(**row, adopt=True)
+    assert (view["left"], view["changed"], await standing(office)) == (0, 0, (True, None))
+
+
 async def test_seven_days_do_not_run_while_a_row_about_the_leaver_waits(office):
     await office.send_list(adopt=True)
     booking = await office.book(1)
