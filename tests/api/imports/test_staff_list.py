@@ -11,7 +11,7 @@ from deskraft.statemachine.limits import MAX_IMPORTED_UPDATES
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import PASSWORD, expect_problem
 from tests.api.support.files import workbook
-from tests.api.support.imports import import_table, questions
+from tests.api.support.imports import import_table, line_errors, questions
 from tests.api.support.invitations import invite_people, try_log_in
 from tests.api.support.paths import ACCEPT_INVITATION, IMPORT, NOTIFICATIONS, USERS
 from tests.api.support.staff_lists import (
@@ -394,15 +394,17 @@ def exemptions(view):
     return [line["line"] for line in view["warnings"] if line["code"] == "books-without-passes"]
 
 
-async def test_seat_import_keeps_a_zones_spelling_and_warns_of_leaving_a_paid_zone(office):
+async def test_seat_import_keeps_a_zones_spelling_and_asks_before_leaving_a_paid_zone(office):
     await import_table(office.node, "seats", "Desk,Zone\nA1,Founders\nA2,Founders")
     await office.set(
         policy={"passes_required": False},
         zone_rules=[{"zone": "Founders", "groups": [], "passes_required": True}],
     )
-    view = await import_table(office.node, "seats", "Desk,Zone\nA1,founders\nA2,\nA9,FOUNDERS", dry=True)
+    table = "Desk,Zone\nA1,founders\nA2,\nA9,FOUNDERS"
+    assert line_errors(await import_table(office.node, "seats", table)) == [(3, "loses-zone-rules")]
+    view = await import_table(office.node, "seats", table, dry=True, answers={"zone-rules": "change"})
     assert [row["values"].get("zone") for row in view["preview"]] == ["Founders", None, "Founders"]
-    assert exemptions(view) == [3]
+    assert exemptions(view) == []
 
 
 async def test_people_import_warns_of_a_group_that_books_without_passes(office):
