@@ -141,7 +141,7 @@ def format_days(days: SpecialDays) -> str:
 
 
 def _losing_time(desk: EndedAssignment) -> str:
-    return f"The fixed desk of {_holder(desk)} at {desk.seat_label} loses time and stays; its holder is told."
+    return f"The fixed desk of {_holder(desk)} at {desk.seat_label} loses time and stays assigned."
 
 
 def _booking_count(preview: SpaceChange) -> int:
