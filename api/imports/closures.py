@@ -37,6 +37,7 @@ def plan_closures(
     earlier: list[tuple[int, int, int]] = []  # The (line, first day, last day) of each row with hours so far.
     before = rules
     opening: set[int] = set()  # The days to which a row gives hours.
+    holidays: set[int] = set()
     spans: dict[
         tuple[int, int], tuple[int, DaysBody]
     ] = {}  # The line and body of each row with hours, by its dates.
@@ -55,7 +56,7 @@ def plan_closures(
         if row.get("opens") or row.get("closes"):
             ledger.ignore(row, "hours")
         try:
-            after = storable(rules_with_days(days, space, rules), state.version)
+            after = storable(rules_with_days(days, space, rules, state.version), state.version)
         except ApiError as refusal:
             detail = "; ".join(f"{pointer[1:]} {reason}" for pointer, reason in refusal.errors)
             name = refusal.errors[0][0][1:] if refusal.errors else "first"
@@ -67,6 +68,8 @@ def plan_closures(
                 detail = f"line {line} gives these dates other hours, and a day has one span of hours"
                 raise row.error("first", "two-spans", detail, str(line))
             opening.update(range(first, last + 1))
+        elif days.holiday:
+            holidays.update(range(first, last + 1))
         overlaps = any(
             special.first_day <= last and first <= special.last_day for special in rules.special_days
         )
@@ -89,7 +92,7 @@ def plan_closures(
     if elsewhere and not ledger.sent:
         detail = f"the rows are for {elsewhere[0].get('space')}, but the import is for {space.id}"
         ledger.errors.append(elsewhere[0].error("space", "other-space", detail).view())
-    return rules, ledger, days_change(space, before, rules, opening)
+    return rules, ledger, days_change(space, before, rules, opening, holidays)
 
 
 def _days(row: Row, rules: SpaceRules) -> DaysBody:

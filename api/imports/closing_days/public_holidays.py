@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
 
-from deskraft.api.spaces.spaces.special_days import changed, row_on
+from deskraft.api.spaces.spaces.special_days import changed, has_own_hours, row_on
 from deskraft.statemachine.spaces.spaces.model import CLOSED, SpaceRules, SpecialDays
 from deskraft.wire.tables import CountryView
 
@@ -56,7 +56,7 @@ def rules_with_holidays(year: HolidayYear, rules: SpaceRules, today: date) -> Sp
         if row is not None and row.hours.closed:
             if row.is_holiday and all(each in holidays for each in range(row.first_day, row.last_day + 1)):
                 continue  # The row is this holiday already, under the name that it was given.
-        elif row is not None and row.first_day == row.last_day and row.kind != "period":
+        elif has_own_hours(rules, day):
             continue
         changes[day] = SpecialDays(0, 0, CLOSED, name, "holiday")
     weekday_hours = [hours for hours in rules.week[: _FRIDAY + 1] if not hours.closed]

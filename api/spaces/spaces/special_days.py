@@ -36,11 +36,12 @@ Changes = Mapping[int, SpecialDays | None]
 _first_day = attrgetter("first_day")
 
 
-def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules) -> SpaceRules:
+def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules, version: int) -> SpaceRules:
     """Return the rules after closing the body's dates, giving them its hours, or restoring their usual hours."""
     named, hours = days_named(body), hours_named(body)
     if hours is None:
-        return changed(rules, dict.fromkeys(_restored_days(rules, named, open_closed=body.open_closed)))
+        restored = named if body.open_closed else _restored_days(rules, named, version)
+        return changed(rules, dict.fromkeys(restored))
     kind: DaysKind = "period" if len(named) > 1 else ""
     if hours.closed:
         kind = "holiday" if body.holiday else "closure"
@@ -51,8 +52,10 @@ def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules) -> SpaceRul
         is_marked = body.holiday and not stored.is_holiday
         row = row if is_marked else replace(stored, reason=body.reason)
         return rules if row == stored else changed(rules, dict.fromkeys(named, row))
-    if hours.closed:
-        days = [day for day in named if body.holiday or not _outlasts(row_on(rules, day), row)]
+    if row.kind == "holiday":
+        days = [day for day in named if not has_own_hours(rules, day)]
+    elif hours.closed:
+        days = [day for day in named if not _outlasts(row_on(rules, day), row)]
     else:
         days = [day for day in named if body.open_closed or not hours_of(space, rules, day).closed] or [
             *named
@@ -60,15 +63,38 @@ def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules) -> SpaceRul
     return changed(rules, dict.fromkeys(days, row))
 
 
-def _restored_days(rules: SpaceRules, named: range, *, open_closed: bool) -> Iterable[int]:
+def has_own_hours(rules: SpaceRules, day: int) -> bool:
+    """Return whether a single date was given hours of its own, which a holiday leaves as they are."""
+    row = row_on(rules, day)
+    return row is not None and not row.hours.closed and row.first_day == row.last_day and row.kind != "period"
+
+
+def _restored_days(rules: SpaceRules, named: range, version: int) -> Iterable[int]:
     """Return the dates that get their usual hours: all but the holidays, unless the request names nothing but one holiday."""
     row = row_on(rules, named[0])
     is_one_holiday = row is not None and (
         _covers_exactly(row, named) or (row.kind == "holiday" and named[-1] <= row.last_day)
     )
-    if open_closed or is_one_holiday:
+    if is_one_holiday:
         return named
+    if version < SINCE["SpecialDays.kind"] and (pieces := _closure_pieces(rules, named)):
+        return [day for piece in pieces for day in _days_of(piece)]
     return [day for day in named if (row := row_on(rules, day)) is None or not row.is_holiday]
+
+
+def _closure_pieces(rules: SpaceRules, named: range) -> list[SpecialDays]:
+    """Return the rows of a closure of exactly these dates that was cut around holidays, for rows that have no kinds.
+
+    Its pieces share a reason, include both ends of the range, and have only other closed rows between them.
+    """
+    rows = [row for row in rules.special_days if row.first_day in named and row.last_day in named]
+    if sum(len(_days_of(row)) for row in rows if row.hours.closed) < len(named):
+        return []
+    pieces = rows[:1]
+    for row in rows[1:]:
+        if row.reason == pieces[-1].reason and row.first_day > pieces[-1].last_day + 1:
+            pieces.append(row)
+    return pieces if pieces[-1] is rows[-1] else []
 
 
 def _outlasts(stored: SpecialDays | None, closure: SpecialDays) -> bool:

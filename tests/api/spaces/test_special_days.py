@@ -100,12 +100,35 @@ async def test_older_closed_row_counts_as_a_holiday_unless_its_exact_dates_are_r
     assert await closed_days(node) == []
 
 
-async def test_later_holiday_closes_its_day_unless_that_single_day_has_its_own_hours(node):
+@pytest.mark.parametrize("reason", ["", "Repairs"])
+async def test_closure_around_a_holiday_is_undone_at_rules_version_10(node, reason):
+    node.replica.state.version = 10
+    await set_days(node, 25, holiday=True)
+    await set_days(node, 23, 29, reason=reason)
+    await set_days(node, 21, 31, usual=True)
+    assert await closed_days(node) == [*range(23, 30)]
+    assert spans((await set_days(node, 23, 29, usual=True))["days"]["stay_closed"]) == [(25, 25)]
+    assert await closed_days(node) == [25]
+
+
+async def add_holidays_by_dates(node: Node) -> dict[str, Any]:
+    return await set_days(node, 25, 26, holiday=True)
+
+
+async def add_holidays_by_table(node: Node) -> dict[str, Any]:
+    table = {"csv": "Date,Holiday\n2026-12-25,Christmas\n2026-12-26,Boxing Day"}
+    return await expect_ok(await node.post(CLOSURES, table, await node.admin()))
+
+
+@pytest.mark.parametrize("add", [add_holidays, add_holidays_by_dates, add_holidays_by_table])
+async def test_later_holiday_closes_its_day_unless_that_single_day_has_its_own_hours(node, add):
     await set_days(node, 24)
     await set_days(node, 24, 26, **SHORT)
     await set_days(node, 26, opens="11:00", closes="12:00")  # Only the 25th is left of the range.
-    assert spans((await add_holidays(node))["days"]["stay_open"]) == [(26, 26)]
+    assert spans((await add(node))["days"]["stay_open"]) == [(26, 26)]
     assert await closed_days(node) == [24, 25]
+    await set_days(node, 26)
+    assert await closed_days(node) == [24, 25, 26]
 
 
 async def test_preview_names_the_days_that_a_range_makes_longer(node):

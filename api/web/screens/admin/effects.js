@@ -74,6 +74,7 @@ export function daysList({ days }, opener) {
     named("stayClosed", days?.stay_closed),
     days?.stay_closed.length > 0 && opener,
     named("closedOpen", days?.opened),
+    named("holidaysSkipped", days?.stay_open),
     named("getLonger", days?.longer),
   ];
 }
