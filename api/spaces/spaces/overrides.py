@@ -25,8 +25,7 @@ def with_one_seat(state: State, body: SpaceChangeBody, before: SpaceRules, after
 
     A group gets the limit as its own. A user's limits are no part of the space's rules, so they inherit it from the space.
     """
-    choice = UNSET if body.policy is UNSET else body.policy.one_seat_at_a_time
-    if choice is False:
+    if body.policy is not UNSET and body.policy.one_seat_at_a_time is not UNSET:
         return after
     if _lacks_one_seat(before.policy, after.policy, before, after):
         after = _limited(after)
