@@ -49,7 +49,7 @@ async def test_passes_and_limits_are_the_members(coworking):
     await page.evaluate(
         "hash => { location.hash = hash; }", f"#/book?space=hq&date={MONDAY}&hours=10:00-11:00"
     )
-    await expect(cell(page, "Desk A1, 10:00", "not available to you")).to_be_visible()
+    await expect(cell(page, "Desk A1, 10:00", "not available to this person")).to_be_visible()
     await page.get_by_role("button", name="Book for myself").click()
     await expect(page.locator(".passes-left")).to_contain_text("You have 0")
 
@@ -60,6 +60,27 @@ async def test_hours_in_which_the_member_has_a_desk_are_named(coworking):
     await expect(bar(page)).to_contain_text("Booked for bella")
     await set_hours(page, "10:00", "12:00")
     await expect(bar(page)).to_contain_text("bella already has")
+
+
+async def test_legend_and_refusal_do_not_call_the_member_you(coworking):
+    await coworking.book("bella", "A2", 10, day=TUESDAY)
+    page = await open_for_bella(coworking, f"book?space=hq&date={TUESDAY}&hours=14:00-15:00")
+    legend = page.locator(".book-legend:visible")
+    await expect(legend).to_contain_text("this person’s")
+    await expect(book_button(page)).to_be_enabled()
+
+    async def book_elsewhere_first(route):
+        if route.request.method == "POST":
+            await coworking.book("bella", "E1", 14, day=TUESDAY)
+        await route.continue_()
+
+    await coworking.set(policy={"one_seat_at_a_time": True})
+    await cell(page, "Desk A1, 14:00").click()
+    await page.route("**/api/v1/bookings", book_elsewhere_first)
+    await book_button(page).click()
+    await expect(page.get_by_text("This person already has a desk here").first).to_be_visible()
+    await page.get_by_role("button", name="Book for myself").click()
+    await expect(legend).not_to_contain_text("this person")
 
 
 async def test_choice_survives_another_space_and_a_reload_until_log_out(coworking):

@@ -1,9 +1,17 @@
 // The person for whom a deputy books. The choice lasts in this tab until log-out.
 
+import { knows, translate } from "./i18n.js";
 import { ACTING, user } from "./session.js";
 
 /** Return the ID of the represented person, or "" if the user books for themselves. */
 export const actingFor = () => (user() && sessionStorage.getItem(ACTING)) || "";
+
+/**
+ * Translate a text that addresses the booking's owner as "you". A deputy who books for somebody gets its variant
+ * in the third person.
+ */
+export const translateForOwner = (key, values = {}) =>
+  translate(actingFor() && knows(`acting.${key}`) ? `acting.${key}` : key, values);
 
 /** Make the next bookings for this person, or with "" for the user. */
 export function actFor(id) {

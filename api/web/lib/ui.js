@@ -1,5 +1,6 @@
 // UI helpers used by every view: toasts, error messages, busy buttons and empty states.
 
+import { translateForOwner } from "./acting.js";
 import { Problem } from "./api.js";
 import { byId, el, find, findAll, icon, withTimes } from "./dom.js";
 import { REFUSALS_FOR_FRONT_DESK } from "./facts.js";
@@ -132,7 +133,7 @@ function reasonText(key, body) {
   const { limit, left, until, next_start: next, groups = [] } = body;
   const whose = groups.map((each) => each.name).join(", ");
   const times = { limitTime: durationName(limit ?? 0), leftTime: durationName(left ?? 0) };
-  const text = translate(key, {
+  const text = translateForOwner(key, {
     limit,
     ...times,
     left,

@@ -1,5 +1,6 @@
 // The pieces of which the action bar's views are built.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { seatName } from "../../lib/spaces.js";
@@ -67,7 +68,7 @@ function noteText(note, { member, state }) {
     case "seated":
       return translate("book.seated");
     case "one-desk":
-      return translate("book.one-desk");
+      return translateForOwner("book.one-desk");
     case "refusal":
       return reasonOf(note.refusal);
     case "elsewhere":

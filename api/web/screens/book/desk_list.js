@@ -1,6 +1,7 @@
 // The desks as a list of buttons that show their state at the selected hours. The list is the phone view and the
 // accessible alternative to the floor plan.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { arrange, clear, el, fill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { hoursName } from "../../lib/time.js";
@@ -100,9 +101,9 @@ export class DeskList {
   status(row, state) {
     const { day } = this;
     const { first, last } = this.hours;
-    const word = translate(`book.state.${state}`);
+    const word = translateForOwner(`book.state.${state}`);
     if (["mine", "free", "blocked"].includes(state)) return word;
-    if (day.waiting.has(`${row}.${first}`)) return translate("book.waiting");
+    if (day.waiting.has(`${row}.${first}`)) return translateForOwner("book.waiting");
     const gap = day.longestGap(row, first, last);
     if (gap)
       return `${translate("book.state.free")} ${hoursName(day.slots[gap.first].starts_at, day.slots[gap.last].ends_at)}`;

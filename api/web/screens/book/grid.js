@@ -4,6 +4,7 @@
 // grid element. Focus uses a roving tabindex (WAI-ARIA Authoring Practices, "grid"): one cell is in the Tab order,
 // arrow keys move the focus, and Shift+arrow extends the selection.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { clear, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { fitNames } from "../../lib/names.js";
@@ -64,7 +65,7 @@ export class Grid {
   render(day) {
     this.day = day;
     this.first = day.ahead; // Earlier columns are in the past and are not drawn.
-    this.words = Object.fromEntries(STATES.map((state) => [state, translate(`book.state.${state}`)]));
+    this.words = Object.fromEntries(STATES.map((state) => [state, translateForOwner(`book.state.${state}`)]));
     this.chosen = this.anchor = null;
     this.rows = new Map();
     this.shown = [];
@@ -185,7 +186,7 @@ export class Grid {
     cell.dataset.state = state;
     cell.setAttribute(
       "aria-label",
-      [...words, who, waits && translate("book.waiting")].filter(Boolean).join(", "),
+      [...words, who, waits && translateForOwner("book.waiting")].filter(Boolean).join(", "),
     );
     if (who) cell.title = who;
     else cell.removeAttribute("title");

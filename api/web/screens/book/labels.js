@@ -1,6 +1,7 @@
 // Labels for seats and times on the booking screen. Times in events are in UTC, and are converted to the space's time
 // zone for display.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { weekdayOf } from "../../lib/date_picker.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -43,7 +44,9 @@ export const legendOf = (states) =>
   el(
     "ul",
     { "aria-hidden": "true" },
-    states.map((state) => el("li", {}, el("i", { data: { key: state } }), translate(`book.state.${state}`))),
+    states.map((state) =>
+      el("li", {}, el("i", { data: { key: state } }), translateForOwner(`book.state.${state}`)),
+    ),
   );
 
 /** Name a slot of a Day by its start, with the weekday or the UTC offset where the time alone is ambiguous. */

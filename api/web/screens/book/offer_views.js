@@ -1,5 +1,6 @@
 // The action bar's views of a desk on offer, of full hours, and of a request without an answer.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { memberParts } from "../../lib/bundles.js";
 import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -128,7 +129,9 @@ export function fullView(offer, context) {
       state.choose(hours),
     );
   const waits = (offer.waits ?? []).filter((entry) => entry.user_id === (state.whom || user()?.id));
-  const waitTexts = waits.map((entry) => translate("book.waits-for", { what: whatOf(state, entry, true) }));
+  const waitTexts = waits.map((entry) =>
+    translateForOwner("book.waits-for", { what: whatOf(state, entry, true) }),
+  );
   const nodes = [
     heading,
     closeButton(context),

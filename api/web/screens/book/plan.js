@@ -4,6 +4,7 @@
 // The plan is visual and needs a pointer, so it is hidden from assistive technology. The desk list offers the same
 // functions to keyboard and screen reader users.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { el, fill, findAll, svg } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { drawDesk, hasChair } from "../../lib/plan/desk.js";
@@ -42,12 +43,12 @@ export class Plan {
     this.zones = el("ul", { class: "book-zones" });
     this.view = new Viewport(translate("plan.title"));
     this.view.drawing.setAttribute("aria-hidden", "true");
-    const legend = el("div", { class: "book-legend" }, legendOf(["free", "chosen", "taken", "mine"]));
+    this.legend = el("div", { class: "book-legend" });
     this.node = el(
       "div",
       { class: "book-plan" },
       this.floors,
-      legend,
+      this.legend,
       this.zones,
       this.view.buttons,
       this.view.node,
@@ -80,6 +81,7 @@ export class Plan {
     if (this.isFresh) this.view.zoom = 1;
     this.day = day;
     this.drawn = null;
+    fill(this.legend, legendOf(["free", "chosen", "taken", "mine"]));
     this.placed = day.rows.map(({ seat }, row) => ({ seat, row })).filter(({ seat }) => isPlaced(seat));
     // Compare by identity first: other dates reuse the same seat objects, and serializing a thousand seats is slow.
     const isSame =
@@ -249,7 +251,7 @@ export class Plan {
       desk.face = name ? desk.group.appendChild(deskFace(name, desk.faceScale)) : null;
       const choiceGlyph = state === "mine" ? "✓" : "○"; // A tick always means "booked".
       desk.mark(chosen ? choiceGlyph : (GLYPHS[state] ?? "–"));
-      const words = [translate(`book.state.${state}`), name].filter(Boolean).join(", ");
+      const words = [translateForOwner(`book.state.${state}`), name].filter(Boolean).join(", ");
       desk.title.textContent = `${this.day.rows[row].seat.label}: ${words}`;
     }
     this.overview?.paint(looks);

@@ -1,5 +1,6 @@
 // Texts of the screens that book: about the space, the chosen time, and a refusal.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { dayInWords } from "../../lib/date_picker.js";
 import { translate } from "../../lib/i18n.js";
 import { inZone, seatName, spaceName, spaceOf } from "../../lib/spaces.js";
@@ -19,11 +20,11 @@ export function whenOf(space, { starts_at: from, ends_at: to }, dayOnly = false)
 export const reasonOf = (refusal) =>
   refusal.code
     ? refusalText(refusal.code, { ...refusal, next_start: null })
-    : translate("book.at-most", { time: durationName(refusal.maxMinutes) });
+    : translateForOwner("book.at-most", { time: durationName(refusal.maxMinutes) });
 
 /** Return why these cells of a day cannot be booked, or "". `isOwn` means that the user's own limits apply. */
 export function obstacleText(day, { row, first, last }, isOwn = true) {
-  if (day.has(row, first, last, "mine")) return translate("book.overlaps-own");
+  if (day.has(row, first, last, "mine")) return translateForOwner("book.overlaps-own");
   if (!day.isVacant(row, first, last)) return unavailableText(day, day.rows[row].seat.id, { first, last });
   const refusal = isOwn && day.refusal(first, last, row);
   return refusal ? reasonOf(refusal) : "";

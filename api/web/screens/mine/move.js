@@ -5,6 +5,7 @@
 // moves the booking atomically, and only if it has not changed since it was displayed (If-Match). Undoing is another
 // move.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { placeholder } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
 import { arrange, el, fill, find, setOptions, withTimes } from "../../lib/dom.js";
@@ -200,7 +201,9 @@ function drawChoices(form) {
   const parts = [form.time.node];
   if (seats.length) parts.push(form.seats);
   if (form.unpayable.size)
-    parts.push(el("p", { class: "quiet", data: { unpayable: "" }, text: translate("passes.unpayable") }));
+    parts.push(
+      el("p", { class: "quiet", data: { unpayable: "" }, text: translateForOwner("passes.unpayable") }),
+    );
   arrange(form.choices, parts);
   drawSummary(form);
 }

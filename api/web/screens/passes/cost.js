@@ -1,6 +1,6 @@
 // Pass information for other screens: a booking's cost before it is confirmed.
 
-import { booker } from "../../lib/acting.js";
+import { booker, translateForOwner } from "../../lib/acting.js";
 import { el, findAll } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
@@ -64,7 +64,7 @@ export function waitlistCostText(place) {
   if (!policy) return "";
   const zoneRule = space.zone_rules.find((rule) => rule.zone === seat?.zone);
   const isPaid = policy.passes_required || zoneRule?.passes_required;
-  return isPaid ? translate("passes.cost.waitlist") : "";
+  return isPaid ? translateForOwner("passes.cost.waitlist") : "";
 }
 
 export const costOf = (spaceId, place) => api.get(spacePath(spaceId, "cost"), place).catch(() => null);
@@ -104,5 +104,5 @@ export function costLine(
 export function passNote(day, rows) {
   const number = rows.filter((row) => day.noPass.has(day.rows[row].seat.id)).length;
   if (!number) return "";
-  return ` · ${translate(number === rows.length ? "passes.neededAll" : "passes.neededSome", { number })}`;
+  return ` · ${translateForOwner(number === rows.length ? "passes.neededAll" : "passes.neededSome", { number })}`;
 }

@@ -1,5 +1,6 @@
 // The row of one day of the week: its date, the hours, the team, and the member's desk or a button that books one.
 
+import { translateForOwner } from "../../lib/acting.js";
 import { rowButton } from "../../lib/components.js";
 import { dayInWords, weekdayOf } from "../../lib/date_picker.js";
 import { el, withTimes } from "../../lib/dom.js";
@@ -211,7 +212,7 @@ export const noPassText = (week, { refusal, waiting }) =>
 /** @returns {DeskParts} */
 function refusalParts(week, day) {
   const { time, refusal } = day;
-  if (day.waiting) return { remark: translate("book.waiting"), notes: [] };
+  if (day.waiting) return { remark: translateForOwner("book.waiting"), notes: [] };
   if (!refusal) return { remark: translate("week.otherHours"), notes: [] };
   if (refusal.code === "no-pass") return { remark: "—", notes: [] }; // The list has `noPassText` above the row.
   if (refusal.code !== "seat-taken") return { remark: reasonText(week, refusal), notes: [] };
