@@ -80,6 +80,21 @@ async def test_user_books_desk_starting_now_extends_booking_and_ends_it_early(
     assert (booking["status"], booking["ends_at"][11:16]) == ("confirmed", "16:00")
 
 
+async def test_leave_early_names_the_end_of_the_slot_after_a_move_during_it(coworking) -> None:
+    node = coworking.node
+    booking = await coworking.book("bella", "A1", 12, slots=4)
+    day = booking["starts_at"][:10]
+    outage = {"starts_at": f"{day}T13:00:00+03:00", "ends_at": f"{day}T13:30:00+03:00"}
+    assert (await node.patch(f"{HQ}/seats/A2", {"outages": [outage]}, await node.admin())).status == 200
+    await coworking.at("12:00")
+    await called(node, await node.admin(), f"/api/v1/bookings/{booking['id']}/checkin", {})
+    await coworking.at("13:40")
+    await called(node, await node.admin(), f"/api/v1/bookings/{booking['id']}/move", {"seat_id": "A2"})
+    page = await coworking.screen("bella", "mine")
+    await page.locator("[data-act=leaveEarly]").click()
+    await expect(page.get_by_role("dialog")).to_contain_text("will end at 14:00")
+
+
 @pytest.mark.parametrize(("closes", "ends", "offers"), [(22, 21, 1), (22, 22, 0), (24, 24, 0)])
 @pytest.mark.usefixtures("furnished")
 async def test_extend_is_not_offered_at_closing_time(
