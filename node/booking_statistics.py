@@ -2,7 +2,7 @@
 
 - A booking counts on the local day on which it starts. Its minutes and its person count on each day that it overlaps.
 - A booking that was cancelled after its start counts for the time that it ran.
-- A stay that staff moved to another seat counts as one booking, on its first seat. Each seat gets its own minutes.
+- A stay that staff moved to another seat counts as one booking or one no-show, on its first seat. Each seat gets its own minutes.
 - Each minute of a seat counts once: a walk-in is not credited with the part of the slot that the previous user occupied.
 - Bookings cancelled unused are counted separately, and so are no-shows (bookings released for lack of a check-in).
 - Bookings that staff has not approved are not counted.

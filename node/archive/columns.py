@@ -88,7 +88,7 @@ def batches_of(bookings: Iterable[tuple[Booking | Facts, str]]) -> Iterator[Batc
             if status == "cancelled" and (used := used_cells(booking)):
                 status, cells = "confirmed", used
             if began:
-                if status == "cancelled":
+                if status != "confirmed":
                     continue
                 lead |= CONTINUES
             kinds[booking.space_id, status].append((start, booking.seat_id, cells, lead, person_key(user_id)))

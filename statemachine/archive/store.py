@@ -198,9 +198,9 @@ class ArchiveStore:
             user_id, space_id, starts=(), cells=()
         )
 
-    def add_usage(self, booking: Booking) -> None:
-        """Add a booking that is being archived to its user's quota usage."""
-        start = booking.start_cell
+    def add_usage(self, booking: Booking, began_cell: int = 0) -> None:
+        """Add a booking that is being archived to its user's quota usage, at the start of its stay."""
+        start = began_cell or booking.start_cell
         usage = self._usage_of(booking.user_id, booking.space_id, start // USAGE_PERIOD_CELLS)
         at, after = bisect_left(usage.starts, start), bisect_left(usage.starts, start + 1)
         cells = sum(usage.cells[at:after]) + used_cells(booking)

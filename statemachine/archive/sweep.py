@@ -169,7 +169,8 @@ def _keep_usage(tables: Tables, booking: Booking) -> None:
     ):
         is_room = tables.spaces.is_room(booking.space_id, booking.seat_id)
         tables.archive.add_usage(
-            replace(booking, space_id=rooms_key(booking.space_id)) if is_room else booking
+            replace(booking, space_id=rooms_key(booking.space_id)) if is_room else booking,
+            tables.bookings.stay_start(booking),
         )
 
 

@@ -17,18 +17,20 @@ from deskraft.statemachine.limits import LATE_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import Tables
 
+DEFAULT_GRACE_MINUTES = 15  # How long a seat is held in a space that has no grace period.
+
 
 def check_in_due_ms(tables: Tables, booking: Booking) -> int:
     """Return the time at which the booking is released unless its holder checks in, or 0 if there is no such deadline."""
     pending = tables.check_ins.expected.get(booking.id)
-    if pending is None or booking.status not in LIVE or not _grace_ms(tables, booking):
+    if pending is None or booking.status not in LIVE or not grace_ms_of(tables, booking):
         return 0
     return pending.due_ms if pending.due_ms < booking.end_cell * CELL_MS else 0
 
 
 def is_overdue(tables: Tables, booking: Booking) -> bool:
     """Return whether the space has a grace period, and the period after the booking's start is over."""
-    return 0 < _grace_ms(tables, booking) <= tables.now_ms - booking.start_cell * CELL_MS
+    return 0 < grace_ms_of(tables, booking) <= tables.now_ms - booking.start_cell * CELL_MS
 
 
 def restart_grace(tables: Tables, booking_id: str) -> bool:
@@ -45,7 +47,7 @@ def awaits_restart(tables: Tables, booking: Booking) -> bool:
 
 def grant_grace(tables: Tables, booking: Booking) -> bool:
     """Set the check-in deadline to a full grace period from now. Return False if the space has no grace period."""
-    grace_ms = _grace_ms(tables, booking)
+    grace_ms = grace_ms_of(tables, booking)
     if grace_ms:
         tables.check_ins.put_expected(PendingCheckIn(booking.id, tables.now_ms + grace_ms, restarted=True))
         tables.changes.note(booking.user_id)
@@ -82,6 +84,15 @@ def _is_late(tables: Tables, booking: Booking, due_ms: int) -> bool:
     )
 
 
-def _grace_ms(tables: Tables, booking: Booking) -> int:
+def grace_ms_of(tables: Tables, booking: Booking) -> int:
+    """Return the grace period that applies to a booking, or 0 if it cannot be released.
+
+    A late promotion keeps its deadline when the space's is removed. Otherwise a user who never saw it would be charged.
+    """
     rule = tables.check_ins.rules.get(booking.space_id)
-    return 0 if rule is None else rule.grace_minutes * policies.MINUTE_MS
+    if rule is not None and rule.grace_minutes:
+        return rule.grace_minutes * policies.MINUTE_MS
+    if tables.version < gates.PROMOTION_FREE_UNTIL_CHECK_IN or booking.id not in tables.check_ins.expected:
+        return 0
+    payment = tables.passes.payments.get(booking.id)
+    return DEFAULT_GRACE_MINUTES * policies.MINUTE_MS if payment is not None and payment.unseen else 0

@@ -7,6 +7,8 @@ counts on its start date, so that date's limits must allow it.
 **Held** time consists of live bookings, the approved times of changes that await approval, and the used part of cancelled
 bookings (`bookings/usage.py`). The booking horizon and the minimum notice are measured in elapsed time.
 
+**A stay** that staff moved to another seat (`moves/stays.py`) counts as one booking, on the date on which it began.
+
 **Rooms and desks** are counted separately: a request is compared only with the user's bookings of the same kind.
 """
 
@@ -54,7 +56,9 @@ class Change:
     __slots__ = (
         "actor_id",
         "approved",
+        "began",
         "context",
+        "continuing",
         "earlier_cells",
         "end",
         "gained",
@@ -103,6 +107,9 @@ class Change:
             self.had = _times_held(tables, leaving, want)
             for held in self.had:
                 self.gained = _without(self.gained, *held)
+        self.continuing = tables.bookings.continuing(user_id)
+        continuation = tables.bookings.continuations.get(self.leaving_id or want.booking_id)
+        self.began = self.start if continuation is None else continuation.began_cell
 
     def is_alike(self, place: Booking | BookSeat | Alternative) -> bool:
         """Return whether `place` is of the same kind (room or desk) as the requested seat."""
@@ -158,19 +165,21 @@ class Change:
         ]
 
     def date(self) -> Range:
-        """Return the cell range of the local date on which the request starts."""
-        return date_of(self.want.grid, self.start, self.tables.version >= gates.WHOLE_LOCAL_DATE)
+        """Return the cell range of the local date on which the request's stay starts."""
+        return date_of(self.want.grid, self.began, self.tables.version >= gates.WHOLE_LOCAL_DATE)
 
     def quotas(self) -> Iterator[tuple[Code, int, Range]]:
-        """Yield each configured quota as its refusal code, its limit in minutes, and the period in which the request starts."""
+        """Yield each configured quota as its refusal code, its limit in minutes, and the period in which the stay starts."""
         policy, grid = self.policy, self.want.grid
         if self.user_id in NOBODY:  # Guests and erased users have no quotas.
             return
         if policy.daily_minutes:
             yield "too-much-that-day", policy.daily_minutes, self.date()
-        if policy.weekly_minutes:
+        # A stay that began before the grid's week or month does not count in it.
+        is_continued = self.began < self.start
+        if policy.weekly_minutes and not (is_continued and self.began < grid.week[0]):
             yield "too-much-that-week", policy.weekly_minutes, grid.week
-        if policy.monthly_minutes:
+        if policy.monthly_minutes and not (is_continued and self.began < grid.month[0]):
             yield "too-much-that-month", policy.monthly_minutes, grid.month
 
     def cells_in(self, first: int, last: int) -> tuple[int, int]:
@@ -179,8 +188,15 @@ class Change:
         A change that awaits approval counts with the longer of its approved and its requested time.
         """
         tables, user_id, space_id = self.tables, self.user_id, self.want.space_id
-        own = self._counted(tables.bookings.by_id[self.leaving_id], first, last) if self.leaving_id else 0
+        leaving = tables.bookings.by_id[self.leaving_id] if self.leaving_id else None
+        own = 0 if leaving is None else self._counted(leaving, first, last, leaving.id)
+        if own and leaving is not None and leaving.id in tables.bookings.continuations:
+            # The request names whole slots, so it includes the time of its first slot that an earlier part holds.
+            own += max(0, leaving.start_cell - self.start)
         others = tables.bookings.booked_cells(user_id, space_id, first, last) - own
+        for part in self.continuing:
+            if part.status in LIVE:  # `booked_cells` has counted it by its own start.
+                others += self._counted(part, first, last, part.id) - self._counted(part, first, last)
         if space_id in tables.spaces.rooms:
             for booking in bookings_of(tables, user_id, first, last):
                 self.context.work += 1
@@ -197,20 +213,22 @@ class Change:
             if at == space_id and first <= start < last:
                 others += end - start
         for booking in self.used:
-            if first <= booking.start_cell < last and self.is_alike(booking):
+            if first <= tables.bookings.stay_start(booking) < last and self.is_alike(booking):
                 others += used_cells(booking)
         for booking_id, place in self.approved.items():
-            present = self._counted(tables.bookings.by_id[booking_id], first, last)
-            more = max(0, self._counted(place, first, last) - present)
+            present = self._counted(tables.bookings.by_id[booking_id], first, last, booking_id)
+            more = max(0, self._counted(place, first, last, booking_id) - present)
             if booking_id == self.leaving_id:
                 own += more
             else:
                 others += more
         return others, own
 
-    def _counted(self, place: Booking | Alternative, first: int, last: int) -> int:
-        """Return the number of cells of `place` that count against the quota of a period."""
-        counts = place.space_id == self.want.space_id and first <= place.start_cell < last
+    def _counted(self, place: Booking | Alternative, first: int, last: int, booking_id: str = "") -> int:
+        """Return the number of cells of `place` that count against the quota of a period, as a part of this booking's stay."""
+        continuation = self.tables.bookings.continuations.get(booking_id)
+        began = place.start_cell if continuation is None else continuation.began_cell
+        counts = place.space_id == self.want.space_id and first <= began < last
         return place.end_cell - place.start_cell if counts and self.is_alike(place) else 0
 
 
@@ -357,13 +375,15 @@ def _too_many_that_day(change: Change) -> LimitViolation | None:
     if not limit:
         return None
     first, last = change.date()
-    if change.had and any(first <= start < last for start, _ in change.had):
+    if change.had and (change.began < change.start or any(first <= start < last for start, _ in change.had)):
         return None
     places = change.other_places(first, last, used=True)
-    if (
-        len({name for name, space_id, start, _ in places if space_id == want.space_id and first <= start})
-        < limit
-    ):
+    bookings = change.tables.bookings
+    starting = {name for name, space_id, start, _ in places if space_id == want.space_id and first <= start}
+    begun_before = {
+        bookings.stay_id(part.id) for part in change.continuing if bookings.stay_start(part) < first
+    }
+    if len(starting - begun_before) < limit:
         return None
     return "too-many-that-day", Limit(limit, next_cell=day_after(want.grid, last))
 
@@ -414,7 +434,7 @@ def _too_close(change: Change) -> LimitViolation | None:
 def _too_much(change: Change) -> LimitViolation | None:
     cells = change.end - change.start
     for code, limit, (first, last) in change.quotas():
-        if not first <= change.start < last:
+        if not first <= change.began < last:
             return "malformed", Limit(0)  # The grid's week and month must contain the start.
         others, own = change.cells_in(first, last)
         if cells > own and (others + cells) * CELL_MINUTES > limit:

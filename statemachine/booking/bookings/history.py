@@ -11,6 +11,7 @@ from __future__ import annotations
 import msgspec
 
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, HistoryEntryKind
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -106,11 +107,22 @@ def is_zone_move(step: BookingChange) -> bool:
 
 def placed_at_ms(tables: Tables, booking: Booking) -> int:
     """Return the time at which the booking got its current start."""
-    at_ms = booking.created_at_ms
+    return _first_step_ms(tables, booking, booking.start_cell)
+
+
+def is_made_ahead(tables: Tables, booking: Booking) -> bool:
+    """Return whether the booking's stay got its start before that start. A later move to another seat does not change this."""
+    began = tables.bookings.stay_start(booking)
+    return _first_step_ms(tables, booking, began) < began * CELL_MS
+
+
+def _first_step_ms(tables: Tables, booking: Booking, began: int) -> int:
+    """Return the time of the first of the latest steps whose starts lead from `began` to the booking's start."""
+    at_ms, start = booking.created_at_ms, booking.start_cell
     for history_entry in reversed(tables.bookings.history_of(booking)):
-        if history_entry.start_cell != booking.start_cell:
+        if not began <= history_entry.start_cell <= start:
             break
-        at_ms = history_entry.at_ms
+        at_ms, start = history_entry.at_ms, history_entry.start_cell
     return at_ms
 
 

@@ -99,6 +99,8 @@ class BookingStore:
         # Ids of bookings cancelled after partial use, by `seat_name` of the space id and user id.
         # The used time counts against quotas.
         self.used_by_user: dict[str, dict[str, None]] = {}
+        # Ids of the bookings that have a continuation, by user.
+        self._continued_by_user: dict[str, set[str]] = {}
         self._totals = QuotaTotals()
         self.edits = 0  # Incremented by every change except `add`. The value differs between nodes.
 
@@ -391,6 +393,7 @@ class BookingStore:
             self._leave_user(before)
         else:
             self._leave_used(before)
+        self._leave_continued(before)
         self._replace(booking)
         if self.details.pop(booking.id, None) is not None:
             self._timers.cancel(GUEST_DUE + booking.id)
@@ -416,6 +419,7 @@ class BookingStore:
                 del self.by_user[booking.user_id]
         del self.by_id[booking.id]
         self.details.pop(booking.id, None)
+        self._leave_continued(booking)
         self.continuations.pop(booking.id, None)
         self._drop_history(booking.id)
 
@@ -426,6 +430,26 @@ class BookingStore:
     def history_of(self, booking: Booking) -> tuple[BookingChange, ...]:
         """Return the stored history steps of a booking, archived or not."""
         return booking.steps if type(booking) is FullBooking else self.steps_by_booking.get(booking.id, ())
+
+    def put_continuation(self, continuation: Continuation) -> None:
+        """Mark a stored booking as a later part of a stay."""
+        self.continuations[continuation.booking_id] = continuation
+        if (user_id := self.by_id[continuation.booking_id].user_id) not in NOBODY:
+            self._continued_by_user.setdefault(user_id, set()).add(continuation.booking_id)
+
+    def _leave_continued(self, booking: Booking) -> None:
+        if ids := self._continued_by_user.get(booking.user_id):
+            ids.discard(booking.id)
+            if not ids:
+                del self._continued_by_user[booking.user_id]
+
+    def continuing(self, user_id: str) -> list[Booking]:
+        """Return a user's bookings that continue a stay, in any order."""
+        ids = self._continued_by_user.get(user_id)
+        if not ids:
+            return []
+        self._meter.walk(len(ids))
+        return [self.by_id[booking_id] for booking_id in ids]
 
     def stay_start(self, booking: Booking) -> int:
         """Return the cell at which the booking's stay began: its start, unless it continues from another seat."""

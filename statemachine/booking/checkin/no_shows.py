@@ -9,8 +9,6 @@ from deskraft.statemachine.booking.policies import MINUTE_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import Tables
 
-DEFAULT_GRACE_MINUTES = 15  # How long staff wait in a space that has no grace period.
-
 
 def excused_until(tables: Tables, booking: Booking, now_ms: int) -> int | None:
     """Return None unless a closure or an unusable seat has disrupted the booking, which is then never a no-show.
@@ -26,10 +24,10 @@ def excused_until(tables: Tables, booking: Booking, now_ms: int) -> int | None:
 
 def markable_from_ms(tables: Tables, booking: Booking, now_ms: int) -> int:
     """Return the time from which staff can mark a live booking without a check-in as a no-show."""
-    rule = tables.check_ins.rules.get(booking.space_id)
-    grace_ms = (rule.grace_minutes if rule and rule.grace_minutes else DEFAULT_GRACE_MINUTES) * MINUTE_MS
+    timed_grace_ms = deadlines.grace_ms_of(tables, booking)
+    grace_ms = timed_grace_ms or deadlines.DEFAULT_GRACE_MINUTES * MINUTE_MS
     timer_ms = 0
-    if rule and rule.grace_minutes and (pending := tables.check_ins.expected.get(booking.id)):
+    if timed_grace_ms and (pending := tables.check_ins.expected.get(booking.id)):
         timer_ms = now_ms + grace_ms if deadlines.awaits_restart(tables, booking) else pending.due_ms
     expected_ms = max(booking.start_cell * CELL_MS, booking.created_at_ms)
     usable_from = excused_until(tables, booking, now_ms)

@@ -85,7 +85,7 @@ def leave_past(tables: Tables, context: ApplyContext, before: Booking, end_cell:
     if (details := bookings.details.get(before.id)) is not None:
         bookings.put_details(replace(details, booking_id=earlier.id))
     if (continuation := bookings.continuations.get(before.id)) is not None:
-        bookings.continuations[earlier.id] = replace(continuation, booking_id=earlier.id)
+        bookings.put_continuation(replace(continuation, booking_id=earlier.id))
     else:
-        bookings.continuations[before.id] = Continuation(before.id, earlier.id, before.start_cell)
+        bookings.put_continuation(Continuation(before.id, earlier.id, before.start_cell))
     return earlier.id

@@ -14,6 +14,7 @@ from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import claim, confirm, conflict_reason, end_of
+from deskraft.statemachine.booking.moves.missed_stays import restore_earlier_parts
 from deskraft.statemachine.booking.rooms import notices
 from deskraft.statemachine.booking.rooms.limits import check_capacity
 from deskraft.statemachine.booking.series import cancelled_dates, extension
@@ -48,6 +49,7 @@ def restore_booking(
         code, limit = booking
         return context.refuse(code, details=limit)
     position = len(context.events) - 1
+    restore_earlier_parts(tables, context, booking, actor_id)
     audit.record_for_another(tables, context, position, actor_id, "booking-restored", booking)
     tables.undo.drop(booking.id)
     tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)

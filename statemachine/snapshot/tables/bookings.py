@@ -110,7 +110,7 @@ def _load_booking_details(tables: Tables, details: BookingDetails) -> None:
 def _load_continuation(tables: Tables, continuation: Continuation) -> None:
     require(continuation.booking_id in tables.bookings.by_id, "continuation for an unknown booking")
     require(continuation.booking_id not in tables.bookings.continuations, "duplicate continuation")
-    tables.bookings.continuations[continuation.booking_id] = continuation
+    tables.bookings.put_continuation(continuation)
 
 
 @table(

@@ -7,6 +7,7 @@ from urllib.parse import urlencode
 import pytest
 
 from deskraft.statemachine.protocol import encode_batch
+from deskraft.wire.spaces import WEEKDAYS
 from scripts.tools.model.checker import complaints
 from scripts.tools.small_limits import limited
 from tests.api.conftest import expect_problem
@@ -40,6 +41,17 @@ async def figures(office):
     query = f"space_id=hq&from={office.day(1)}&to={office.day(1)}"
     reports = [f"/api/v1/admin/reports/bookings?by={by}&{query}" for by in ("day", "lead")]
     return [(await office.get(path, office.admin))["rows"] for path in reports]
+
+
+async def archive_all(office):
+    replica = office.node.replica
+    await office.go_to(20, 9)
+    for _ in range(5):
+        replica.state.apply(replica.state.index + 1, encode_batch(replica.now_ms(), []))
+        replica.receipts.note(replica.state.index, replica.state.digest)
+    replica.store_archive()
+    assert not replica.state.bookings.by_id
+    assert not replica.state.bookings.continuations
 
 
 @pytest.mark.parametrize("minute", [0, 20])
@@ -124,16 +136,82 @@ async def test_reports_count_a_moved_stay_once_before_and_after_archiving(office
     await office.go_to(1, 14)
     await office.post(f"{path}/move", {"seat_id": "A3"})
     assert await figures(office) == before
-    replica = office.node.replica
     with limited({"deskraft.statemachine.limits.ARCHIVE_SEGMENT_ROWS": segment_rows}):
-        await office.go_to(20, 9)
-        for _ in range(5):
-            replica.state.apply(replica.state.index + 1, encode_batch(replica.now_ms(), []))
-            replica.receipts.note(replica.state.index, replica.state.digest)
-        replica.store_archive()
-        assert not replica.state.bookings.by_id
-        assert not replica.state.bookings.continuations
+        await archive_all(office)
         assert await figures(office) == before
+
+
+@pytest.mark.parametrize("segment_rows", [1, 100], ids=["full segments", "an open segment"])
+@pytest.mark.parametrize("is_undone", [False, True], ids=["no-show", "undone"])
+async def test_moved_stay_without_a_check_in_counts_as_one_no_show(office, is_undone, segment_rows):
+    await office.set(policy={"passes_required": False})
+    path = await office.book(1, 12, slots=4)
+    before = await figures(office)
+    for hour, seat in (13, "A2"), (14, "A3"):
+        await office.go_to(1, hour, 20)
+        await office.post(f"{path}/move", {"seat_id": seat})
+    await office.post(f"{path}/no-show")
+    if is_undone:
+        await office.post(f"{path}/restore")
+    after = await figures(office)
+    (row,) = after[0]
+    assert (row["bookings"], row["no_shows"], row["people"]) == ((1, 0, 1) if is_undone else (0, 1, 0))
+    assert (after == before) == is_undone
+    assert complaints(office.node.replica.state) == []
+    with limited({"deskraft.statemachine.limits.ARCHIVE_SEGMENT_ROWS": segment_rows}):
+        await archive_all(office)
+        assert await figures(office) == after
+
+
+@pytest.mark.parametrize("undo_minute", [20, 50], ids=["at once", "later"])
+async def test_no_show_of_a_moved_stay_and_its_undo_are_charged_once(office, undo_minute):
+    await office.grant(10, unit="desk_hour")
+    await office.set(policy={"passes_required": True, "desks_by_hour": True})
+    path = await office.book(1, 12, slots=4)
+    await office.go_to(1, 13, 20)
+    await office.post(f"{path}/move", {"seat_id": "A2"})
+    await office.post(f"{path}/no-show")
+    assert await office.left() == 6
+    await office.go_to(1, 13, undo_minute)
+    await office.post(f"{path}/restore")
+    assert await office.left() == 6
+
+
+async def move_after_midnight(office, **policy):
+    """Alice sits from Sunday 22:00 to 02:00, and gets A2 at 00:20. Return her booking's path, and Monday's number."""
+    sunday = 7 + 6 - office.today.weekday()
+    always = {day: {"opens": "00:00", "closes": "24:00"} for day in WEEKDAYS}
+    await office.set(hours=always, policy={"passes_required": False} | policy)
+    await office.book(sunday, 10)
+    path = await office.book(sunday, 22, slots=4)
+    await office.go_to(sunday + 1, 0, 20)
+    await office.post(f"{path}/move", {"seat_id": "A2"})
+    return path, sunday + 1
+
+
+@pytest.mark.parametrize("period", ["day", "week"])
+async def test_stay_that_moved_after_midnight_counts_only_in_the_period_in_which_it_began(office, period):
+    limit = {"daily_minutes": 360, "daily_bookings": 2} if period == "day" else {"weekly_minutes": 360}
+    path, monday = await move_after_midnight(office, **limit)
+    await office.book(monday, 10, slots=3)
+    await office.book(monday, 14, slots=3)
+    refusal = await office.node.post(f"{path}/move", {"slots": 4}, office.alice)
+    await expect_problem(refusal, 409, f"too-much-that-{period}")
+    await office.post(f"{path}/move", {"slots": 3}, office.alice)
+
+
+async def test_extension_of_a_stay_that_moved_after_midnight_costs_no_further_day(office):
+    await office.grant(5)
+    path, _ = await move_after_midnight(office, passes_required=True)
+    left = await office.left()
+    await office.post(f"{path}/move", {"slots": 3}, office.alice)
+    assert await office.left() == left
+
+
+async def test_slot_in_which_a_stay_moved_counts_once_against_a_quota(office):
+    path = await reseat_during_a_slot(office)
+    await office.set(policy={"daily_minutes": 300})
+    await office.post(f"{path}/move", {"slots": 4}, office.alice)
 
 
 async def test_moved_guest_is_one_person_and_keeps_the_name_on_both_desks(office):

@@ -174,18 +174,22 @@ def _lead_time(model, wish):
         yield "too-late-to-book"
 
 
+def _date(model, booking, place):
+    """Return the date on which a booking counts with this place: the date on which its stay began."""
+    began = booking and model.began.get(model.stays.get(booking.id, booking.id))
+    return model.spaces[place.space].date_of(began or place.start)
+
+
 def _counts(model, wish):
     policy, space = _policy(model, wish), model.spaces[wish.place.space]
     mine = [each for each in _own(model, wish) if each.place.space == space.id]
     upcoming = sum(each.live and each.place.end > model.now for each in mine)
     if not wish.old and 0 < policy.get("live_bookings", 0) <= upcoming:
         yield "too-many-live"
-    day = space.date_of(wish.place.start)
-    starting = [
-        each for each in mine if any(space.date_of(place.start) == day for place in _had(model, each))
-    ]
+    day = _date(model, wish.old, wish.place)
+    starting = [each for each in mine if any(_date(model, each, place) == day for place in _had(model, each))]
     that_day = len({model.stays.get(each.id, each.id) for each in starting})
-    arrives = all(space.date_of(place.start) != day for place in _held(model, wish))
+    arrives = all(_date(model, wish.old, place) != day for place in _held(model, wish))
     if arrives and 0 < policy.get("daily_bookings", 0) <= that_day:
         yield "too-many-that-day"
 
@@ -221,11 +225,12 @@ def _quotas(model, wish):
     mine = [each for each in _own(model, wish) if each.place.space == space.id]
 
     def counted(booking, period_of):
-        period = period_of(space.date_of(wish.place.start))
-        chunks = [(each.start, _minutes(each)) for each in model.held(booking)]
-        chunks.append((booking.place.start, model.used.get(booking.id, 0)))
+        period = period_of(_date(model, wish.old, wish.place))
+        chunks = [(each, _minutes(each)) for each in model.held(booking)]
+        chunks.append((booking.place, model.used.get(booking.id, 0)))
         return max(
-            (minutes for start, minutes in chunks if period_of(space.date_of(start)) == period), default=0
+            (minutes for place, minutes in chunks if period_of(_date(model, booking, place)) == period),
+            default=0,
         )
 
     for name, (code, period_of) in QUOTAS.items():

@@ -145,3 +145,24 @@ def test_booking_outside_new_opening_hours_can_still_be_shortened(office, policy
     office.set_policy("office", policy)
     office.change(booking, "A1", 12, 15)
     assert office.model.bookings[booking].place == office.place("A1", 12, 15)
+
+
+def test_request_that_began_in_an_outage_is_not_checked_in_by_a_move_to_another_seat(office):
+    office.set_grace("office", 15)
+    request = office.take("ann", "R1", 10, 14)
+    office.go_to(office.at(11.25), down=True)
+    office.change(request, "A1", 10, 14, by=STAFF)
+    assert office.reached["moved while seated"] == 1
+    assert not office.model.bookings[request].checked_in
+    office.go_to(office.at(12))
+    assert [each.status for each in office.model.bookings.values()] == ["released", "released"]
+
+
+def test_late_promotion_is_released_after_the_space_loses_its_deadline(office):
+    office.set_grace("office", 15)
+    office.take("bob", "A1", 10, 14)
+    office.wait("ann", "ann", office.place("A1", 10, 14))
+    office.go_to(office.at(10.5))
+    office.set_grace("office", 0)
+    office.go_to(office.at(15))
+    assert [each.status for each in office.model.bookings.values()] == ["released", "released"]

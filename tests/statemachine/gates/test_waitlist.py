@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.registration.model import RegisterUser
-from deskraft.statemachine.booking.checkin.model import CheckIn
+from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.record import CELL_MS
@@ -116,6 +116,30 @@ def test_late_promotion_costs_nothing_without_a_check_in(comes, left, grace, hou
     run_until(office, start)
     if comes:
         send_ok(office, CheckIn("for-w1"))
+    run_until(office, 300)
+    assert hours_left(office) == left
+
+
+@pytest.mark.parametrize(("comes", "left"), [(True, 7), (False, 10)])
+def test_late_promotion_keeps_its_deadline_when_the_space_loses_its_own(comes, left):
+    office = full_office()
+    wait(office, "w1", "A1")
+    run_until(office, 30)
+    send_ok(office, SetCheckIn(office.get("for-w1").space_id, 0), "root")
+    run_until(office, 60)
+    if comes:
+        send_ok(office, CheckIn("for-w1"))
+    run_until(office, 300)
+    assert hours_left(office) == left
+
+
+@pytest.mark.parametrize(("version", "left"), [(10, 6), (11, 10)])
+def test_last_minute_promotion_keeps_its_deadline_from_rules_version_11(version, left):
+    office = full_office(version)
+    wait(office, "w1", "A1")
+    run_until(office, -10)
+    assert office.cancel("held-A1", user="root").ok
+    send_ok(office, SetCheckIn(office.get("for-w1").space_id, 0), "root")
     run_until(office, 300)
     assert hours_left(office) == left
 

@@ -133,6 +133,7 @@ class Replay:
         }
         self._shown_to: dict[str, str] = {}
         self._live: dict[str, Booking] = {}  # Active bookings that have not ended yet, by id.
+        self._earlier_parts: dict[str, list[Booking]] = {}  # The time left on other seats, by booking id.
         self._blocked: set[str] = set()
         self._administrators = {HEAD}
         self._staff: dict[str, tuple[str, ...]] = {}  # The spaces in which each user is staff, by user id.
@@ -246,10 +247,15 @@ class Replay:
                 self._over.pop(booking.id, None)
                 self._approved.pop(booking.id, None)
                 self._live.pop(booking.id, None)
+                if isinstance(event, BookingReleased):
+                    for part in self._earlier_parts.get(booking.id, ()):
+                        self._over.pop(part.id, None)
+                        self._live.pop(part.id, None)
             case (
                 SeatBooked(booking=booking, by_user_id=by) | BookingRequested(booking=booking, by_user_id=by)
             ) if booking.space_id == ANNEX:
                 self._over.pop(booking.id, None)  # A restored booking counts once.
+                self._over |= {part.id: part for part in self._earlier_parts.get(booking.id, ())}
                 cancellation = self._undone_by(booking)
                 if cancellation is None:
                     self._booked(place, booking, by)
@@ -414,6 +420,7 @@ class Replay:
         del self._live[old.id]
         if (earlier := event.earlier) is not None:
             self._live[earlier.id] = earlier
+            self._earlier_parts.setdefault(booking.id, []).append(earlier)
             old = replace(old, start_cell=booking.start_cell)
         now, times = (booking.start_cell, booking.end_cell), self._times_of(old)
         keeps = any(

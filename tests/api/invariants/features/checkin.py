@@ -10,6 +10,7 @@ from tests.api.invariants.machine import Cause, Invariant, Machine, pick_from, p
 from tests.api.invariants.model import DAY, GUEST
 
 EARLY = 15  # Check-in opens this many minutes before the start.
+USUAL_GRACE = 15
 GUEST_KEPT = 30 * DAY
 
 
@@ -49,7 +50,10 @@ class CheckIn(Machine):
         old, new = change.old, change.new
         same_start = old is not None and old.place.start == new.place.start
         earlier = self.deadlines.pop(new.id, [])
-        if change.became("released"):
+        if change.became("released") and new.id in self.model.stays:
+            stay = next(each for each in self.cluster.bookings() if each.id == self.model.stays[new.id])
+            self.require(stay.status == "released", Invariant.CHECK_IN, "past-released-alone", change)
+        elif change.became("released"):
             self._check_release(change, earlier)
         if not new.live:
             return
@@ -73,9 +77,13 @@ class CheckIn(Machine):
         if self.arrived.get(booking.id) == earlier.place.start:
             self.arrived |= {earlier.id: earlier.place.start, booking.id: booking.place.start}
 
-    def _deadline(self, place, missed=False):
+    def _grace(self, place, booking_id=""):
+        """Return the grace period in minutes. A late promotion keeps its deadline when the space's is removed."""
+        return self.model.spaces[place.space].grace or USUAL_GRACE * (booking_id in self.model.awaited)
+
+    def _deadline(self, place, missed=False, booking_id=""):
         """Return the check-in deadline. The grace period starts now if the deadline was missed or would already have passed."""
-        now, grace = self.model.now, self.model.spaces[place.space].grace
+        now, grace = self.model.now, self._grace(place, booking_id)
         if not grace:
             return EXEMPT
         return Deadline((now if missed or place.start + grace <= now else place.start) + grace, missed)
@@ -103,7 +111,7 @@ class CheckIn(Machine):
         lost = self.model.lost(self.model.approved_place(change.old))
         self.require(not lost, Invariant.CHECK_IN, "released-although-disrupted", change)
         first = min(deadlines, default=EXEMPT)
-        is_due = self.model.spaces[change.old.place.space].grace and first.minute <= self.model.now
+        is_due = self._grace(change.old.place, change.old.id) and first.minute <= self.model.now
         self.require(
             is_due, Invariant.CHECK_IN, "released-at-restart" if first.restarted else "released-early", change
         )
@@ -114,7 +122,7 @@ class CheckIn(Machine):
         for name, deadlines in self.deadlines.items():
             booking = self.model.bookings[name]
             if min(deadlines).minute <= now < booking.place.end:
-                if not self.model.spaces[booking.place.space].grace:
+                if not self._grace(booking.place, name):
                     deadlines.append(EXEMPT)  # A grace period of 0 disables no-show releases.
                 elif self.model.lost(self.model.approved_place(booking)):
                     # The closure or seat outage has postponed these deadlines, so `after_outage` must not restart them.
@@ -129,7 +137,7 @@ class CheckIn(Machine):
             for number, each in enumerate(deadlines):
                 if each.minute + 1 < self.model.now < place.end and not each.restarted:
                     self.reach("check-in deadline missed in an outage")
-                    deadlines[number] = self._deadline(place, missed=True)
+                    deadlines[number] = self._deadline(place, missed=True, booking_id=name)
 
     @precondition(due)
     @rule(pick=picks, role=roles)
