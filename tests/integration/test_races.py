@@ -480,11 +480,15 @@ async def test_booking_at_check_in_deadline_is_checked_in_or_released(arena: Are
 
     Each booking is either checked in, or released with its remaining time going to the waiter. All nodes show the same result.
     """
-    waiter, owners = arena.people[0], arena.people[1:]
+    owners = arena.people[1:]
+    # Each seat has its own waiter, because a promotion ends the same person's overlapping entries.
+    waiters = {f"waiter{seat}": await arena.newcomer(f"waiter{seat}") for seat in GATE["seats"]}
     rule = await arena.send(arena.admin, "/api/v1/admin/spaces/gate/checkin", {"grace_minutes": 1})
     assert rule.status == 200
     for round_ in range(ROUNDS_OF_THE_CLOCK):
         await arena.log_in_again()  # The clock may have advanced past the lifetime of the access tokens.
+        for login, waiter in waiters.items():
+            await arena.log_in(waiter, login)
         now = clock.now()
         start = now.replace(minute=0, second=0, microsecond=0) + SLOT * (now.minute // 5 + 2)
         held = [
@@ -492,7 +496,8 @@ async def test_booking_at_check_in_deadline_is_checked_in_or_released(arena: Are
             for owner, seat in zip(owners * 2, GATE["seats"], strict=False)
         ]
         lines = [
-            await arena.send(waiter, "/api/v1/waitlist", _gate(seat, start + SLOT)) for _, _, seat in held
+            await arena.send(waiter, "/api/v1/waitlist", _gate(seat, start + SLOT))
+            for waiter, (_, _, seat) in zip(waiters.values(), held, strict=True)
         ]
         assert {reply.body["status"] for reply in lines} == {"waiting"}
         clock.jump_to(start + GRACE - timedelta(seconds=BEFORE_THE_END_SECONDS))
@@ -504,7 +509,9 @@ async def test_booking_at_check_in_deadline_is_checked_in_or_released(arena: Are
             *(_check_in(arena, clock, each, moment) for each, moment in zip(held, moments, strict=True))
         )
         assert (answers[0].status, answers[-1].code) == (200, "booking-cancelled")
-        for (booking_id, owner, _), line, response in zip(held, lines, answers, strict=True):
+        for (booking_id, owner, _), waiter, line, response in zip(
+            held, waiters.values(), lines, answers, strict=True
+        ):
             came = response.status == 200
             arena.ends["checked in" if came else "released"] += 1
             assert came or (response.status, response.code) == (409, "booking-cancelled")

@@ -31,6 +31,8 @@ async def changed(call, reads):
         if before.path.startswith("/admin/audit"):
             now["items"] = now["items"][-len(before.answer["items"]) :]
         then = before.answer
+        if before.path.startswith("/admin/spaces/"):  # A space's warnings were computed, and never stored.
+            then = {key: value for key, value in then.items() if key != "warnings"}
         if before.path == "/me/inbox":  # The inbox's log index changes with every election.
             now["index"] = then["index"]
         # Calendar feeds of earlier releases wrongly marked desk bookings as busy time, so ignore the busy-status lines.

@@ -94,18 +94,19 @@ async def test_reports_ledger_and_calendars_show_the_dates_that_took_place(team,
     assert await hour.go_to("2028-01-20") == {}
 
     days = weekly("2026-12-01", "2026-12-29") + weekly("2027-01-07", "2028-01-06")
+    used_days = set(days) - {"2027-11-25"}  # The seat was out of service then.
     assert team.state.archive.mark.rows
     for report, field, expected in (
-        ("bookings", "bookings", dict.fromkeys(days, 1)),
-        ("bookings", "minutes", dict.fromkeys(days, 60)),
+        ("bookings", "bookings", dict.fromkeys(used_days, 1)),
+        ("bookings", "minutes", dict.fromkeys(used_days, 60)),
         ("bookings", "cancelled", dict.fromkeys(["2027-01-21", *weekly("2028-01-13", "2028-01-27")], 1)),
-        ("occupancy", "taken_minutes", dict.fromkeys(days, 60)),
+        ("occupancy", "taken_minutes", dict.fromkeys(used_days, 60)),
     ):
         assert await hour.figures(report, 2026, field) | await hour.figures(report, 2027, field) == expected
     admin_id = team.state.accounts.users_by_login["admin"]
     january = await report_of(team.state, team.node.replica.archive, admin_id, "en", 12 * 2027)
     row = dict(january.facts)["Berlin, meeting rooms" if kind == "room" else "Berlin"]
     assert row.startswith("4 bookings") and row.endswith("4 hours; no-shows: 0, cancelled: 1")
-    assert await hour.charges() == Counter(set(days) - {"2027-11-25"})
+    assert await hour.charges() == Counter(used_days)
     for calendar in (*team.calendars.values(), *team.outlooks.values()):
         assert [str(date.start.date()) for date in calendar.appointments[-8:]] == days[-8:]
