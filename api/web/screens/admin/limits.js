@@ -46,11 +46,12 @@ export function limitsText(own, general) {
 
 /**
  * Turn on "one seat at a time" when a desk begins to cost a pass, as the cluster would, and warn if it is turned off
- * again: one day pass would then cover any number of desks. `named` returns a field's current control.
+ * again: one day pass would then cover any number of desks. `named` returns a field's current control, if the form
+ * has the field.
  */
 export function linkOneSeat(nodes, named, hasPaidZone) {
   const warning = el("p", { class: "note warn", role: "status" });
-  const isOn = (name) => named(name).read();
+  const isOn = (name) => named(name)?.read();
   const update = () => {
     const isShared = isOn("passes_required") && !isOn("desks_by_hour") && !isOn("one_seat_at_a_time");
     warning.textContent = isShared ? t("severalSeats") : "";
@@ -58,8 +59,8 @@ export function linkOneSeat(nodes, named, hasPaidZone) {
     named("one_seat_at_a_time").node.append(warning);
   };
   const follow = ({ target }) => {
-    const beginsPasses = target === named("passes_required").input && isOn("passes_required");
-    const beginsDays = target === named("desks_by_hour").input && !isOn("desks_by_hour");
+    const beginsPasses = target === named("passes_required")?.input && isOn("passes_required");
+    const beginsDays = target === named("desks_by_hour")?.input && !isOn("desks_by_hour");
     if (beginsPasses || (beginsDays && (isOn("passes_required") || hasPaidZone)))
       named("one_seat_at_a_time").input.checked = true;
     update();
