@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
+from operator import itemgetter
 from typing import TypeVar
 
 from deskraft.statemachine import gates
@@ -142,16 +143,14 @@ class Change:
                 )
         if not places:
             return places
-        stay_id = self.tables.bookings.stay_id  # The parts of a stay count as one booking.
-        is_continued = (
-            self.want.booking_id in self.tables.bookings.continuations
-        )  # It changes, or is restored.
-        own_id = stay_id(self.want.booking_id if is_continued else self.leaving_id)
-        return [
-            (stay_id(name), space_id, start, end)
-            for name, space_id, start, end in places
-            if start < last and first < end and stay_id(name) != own_id
-        ]
+        store = self.tables.bookings
+        is_continued = self.want.booking_id in store.continuations  # It changes, or is restored.
+        own_id = store.stay_id(self.want.booking_id if is_continued else self.leaving_id)
+        if not store.continuations.keys().isdisjoint(map(itemgetter(0), places)):
+            # The parts of a stay count as one booking.
+            self.context.work += len(places) // 2
+            places = [(store.stay_id(name), space_id, start, end) for name, space_id, start, end in places]
+        return [other for other in places if other[2] < last and first < other[3] and other[0] != own_id]
 
     def fixed_desks(self) -> list[tuple[str, int]]:
         """Return `(space id, end of overlap)` for each of the user's fixed desks that overlaps the time that the request adds."""

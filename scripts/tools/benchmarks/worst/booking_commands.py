@@ -12,7 +12,7 @@ from deskraft.statemachine.booking.approval.held_places import occupy, place_of,
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking, Continuation
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat, MarkNoShow, WriteNote
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
@@ -113,6 +113,15 @@ def _book_with_gap(office: Office) -> Command:
     policy = Policy(gap_minutes=10 * 365 * 24 * 60)
     office.state.accounts.put_own_limits(OwnLimits(REGULAR, (OwnPolicy(SPACE, policy),)))
     return office.want("new", 0, cell(EMPTY_DAY))
+
+
+@command(BookSeat, "with a gap of ten years and a continued stay", by=REGULAR, expect="too-close")
+def _book_with_gap_and_stay(office: Office) -> Command:
+    booking = office.add_booking(REGULAR, 1, cell(EMPTY_DAY, 5))
+    office.state.bookings.continuations[booking.id] = Continuation(
+        booking.id, "first", booking.start_cell - 1
+    )
+    return _book_with_gap(office)
 
 
 @command(BookFor)
