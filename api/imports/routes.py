@@ -63,7 +63,7 @@ from deskraft.statemachine.state import State
 from deskraft.wire.problems import LineView, ReadingView
 from deskraft.wire.tables import ImportView
 
-BOOKINGS_A_TURN = 100  # The number of import rows resolved before yielding to the event loop.
+BOOKINGS_A_TURN = 50  # The number of import rows resolved before yielding to the event loop.
 # Archived bookings that one import request may compare with its history rows. More cause the line error too-much-history.
 MAX_ARCHIVED_COMPARED = 20_000
 
