@@ -11,12 +11,14 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, tzinfo
 from functools import lru_cache
-from typing import Protocol
+from types import SimpleNamespace
+from typing import Protocol, cast
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Offsets
 from deskraft.statemachine.spaces.time_zones.editions import record_at
+from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from deskraft.statemachine.state import State
 from deskraft.timezone_data import timezone_release, zone_with_offsets
 
@@ -45,12 +47,16 @@ class _HasState(Protocol):
     def state(self) -> State: ...
 
 
+# Stands in for the replica of a process that serves none.
+_NO_REPLICA = cast("_HasState", SimpleNamespace(state=SimpleNamespace(zone_data={})))
+
+
 class _Source:
     """The replica whose log has the offsets, and the zones that were built from them."""
 
     def __init__(self) -> None:
-        self.replica: _HasState | None = None
-        self.zones: dict[str, tuple[Offsets, ZoneInfo]] = {}
+        self.replica = _NO_REPLICA
+        self.zones: dict[str, tuple[tuple[ZoneData, ...], ZoneInfo]] = {}
 
 
 _source = _Source()
@@ -58,17 +64,17 @@ _source = _Source()
 
 def resolve_zones_from(replica: _HasState | None) -> None:
     """Take time zones from this replica's state from now on. A process serves one replica."""
-    _source.replica = replica
+    _source.replica = _NO_REPLICA if replica is None else replica
 
 
 def zone_of(name: str) -> ZoneInfo:
     """Return the time zone with this IANA name. Raises UnknownZoneError."""
-    offsets = _logged_offsets(name)
-    if offsets is None:
+    history = _source.replica.state.zone_data.get(name)
+    if not history:
         return own_zone(name)
     built = _source.zones.get(name)
-    if built is None or built[0] is not offsets:
-        built = _source.zones[name] = offsets, _zone_with(name, offsets)
+    if built is None or built[0] is not history:
+        built = _source.zones[name] = history, _zone_with(name, history[-1].offsets)
     return built[1]
 
 
@@ -86,12 +92,8 @@ def _zone_with(name: str, offsets: Offsets) -> ZoneInfo:
 
 def offsets_in_use(name: str) -> Offsets:
     """Return the UTC offsets of `zone_of(name)`. Raises UnknownZoneError."""
-    return _logged_offsets(name) or offsets_of(own_zone(name))
-
-
-def _logged_offsets(name: str) -> Offsets | None:
-    history = _source.replica.state.zone_data.get(name) if _source.replica is not None else None
-    return history[-1].offsets if history else None
+    history = _source.replica.state.zone_data.get(name)
+    return history[-1].offsets if history else offsets_of(own_zone(name))
 
 
 @lru_cache(maxsize=512)

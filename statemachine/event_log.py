@@ -21,7 +21,7 @@ Erasure takes constant time: it is only recorded, and is applied to each event w
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import get_args
@@ -98,6 +98,7 @@ class EventLog:
     __slots__ = (
         "_evicted",
         "_newest",
+        "_next_number",
         "_previous",
         "_redactions",
         "_rows",
@@ -110,10 +111,10 @@ class EventLog:
         self._rows: Pages[LoggedEvent] = Pages()
         # An event's number counts the events that this object received before it.
         self._evicted = 0  # The number of the oldest retained event.
+        self._next_number = 0
         self._newest: dict[str, int] = {}  # Maps a recipient to the number of their newest event.
-        self._previous: Pages[int] = (
-            Pages()
-        )  # For each row, the number of its recipient's previous event, or -1.
+        # For each row, the number of its recipient's previous event, or -1.
+        self._previous: deque[int] = deque()
         self._redactions = _Redactions()
         self.lost_through: EventPosition = BEGINNING
         self.last: EventPosition | None = None  # Position of the newest retained event.
@@ -141,16 +142,14 @@ class EventLog:
     def append(self, *rows: LoggedEvent) -> None:
         """Append one or more events, evicting the oldest events beyond FEED_EVENTS_KEPT."""
         assert rows[0][:2] > (self.last or self.lost_through)
-        newest = self._newest
-        previous = []
-        for number, (_, _, event) in enumerate(rows, self._evicted + len(self._rows)):
+        for _, _, event in rows:
             user_id = _RECIPIENT_OF[type(event)](event)
-            previous.append(newest.get(user_id, -1))
-            newest[user_id] = number
-        self._previous.extend(previous)
+            self._previous.append(self._newest.get(user_id, -1))
+            self._newest[user_id] = self._next_number
+            self._next_number += 1
         self._rows.extend(rows)
         self.last = rows[-1][:2]
-        if (excess := len(self._rows) - FEED_EVENTS_KEPT) > 0:
+        if (excess := len(self._previous) - FEED_EVENTS_KEPT) > 0:
             self._evict(excess)
 
     def _evict(self, count: int) -> None:
@@ -159,9 +158,9 @@ class EventLog:
             user_id = _RECIPIENT_OF[type(event)](event)
             if self._newest[user_id] == number:
                 del self._newest[user_id]
+            self._previous.popleft()
         self._evicted += count
         self._rows.drop(count)
-        self._previous.drop(count)
         self.lost_through = rows[-1][:2]
         self._redactions.drop_through(self.lost_through)
 
@@ -180,7 +179,7 @@ class EventLog:
         """Yield the events whose recipient is the user, newest first. Entries may be applied between two items."""
         number = self._newest.get(user_id, -1)
         while (at := number - self._evicted) >= 0:
-            number = self._previous.slice(at, 1)[0]
+            number = self._previous[at]
             (row,) = self._redactions.applied(self._rows.slice(at, 1))
             if recipient_of(row[2]) == user_id:
                 yield row

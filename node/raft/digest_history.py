@@ -20,7 +20,7 @@ RECEIPTS_KEPT = 65_536  # Number of recent state digests kept in memory (1 MiB).
 class DigestHistory:
     """A ring buffer of state digests for consecutive log indexes."""
 
-    __slots__ = ("_begins", "_digests", "_kept", "newest", "oldest")
+    __slots__ = ("_begins", "_digests", "_kept", "_newest_digest", "newest", "oldest")
 
     def __init__(self, index: int, digest: bytes, kept: int = RECEIPTS_KEPT) -> None:
         self._kept = kept
@@ -35,7 +35,7 @@ class DigestHistory:
         return slice(at, at + DIGEST_BYTES)
 
     def _put(self, index: int, digest: bytes) -> None:
-        self._digests[self._place(index)] = digest
+        self._digests[self._place(index)] = self._newest_digest = digest
 
     def note(self, index: int, digest: bytes) -> None:
         """Record the state digest after entry `index`, which must directly follow the last recorded entry."""
@@ -47,6 +47,8 @@ class DigestHistory:
 
     def at(self, index: int) -> bytes | None:
         """Return the state digest after entry `index`, or None if it was evicted or is not known yet."""
+        if index == self.newest:  # Nearly every response asks for this one.
+            return self._newest_digest
         if not self.oldest <= index <= self.newest:
             return None
         return bytes(self._digests[self._place(index)])

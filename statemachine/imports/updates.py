@@ -47,11 +47,11 @@ def groups_after(tables: Tables, user_id: str, person: NewPerson) -> tuple[str, 
 def changes_of(tables: Tables, user: User, person: NewPerson) -> dict[str, str]:
     """Return the present value of each field that the row would change. A row without a `listing` can change only the address."""
     changes = {}
+    before = listing_of(tables, user.id)
     if _takes_address(tables, user.id, person):
-        changes["email"] = listing_of(tables, user.id).address
+        changes["email"] = before.address
     if person.listing is None:
         return changes
-    before = listing_of(tables, user.id)
     status = tables.accounts.statuses.get(user.id)
     if tables.version >= gates.ADDRESS_RELEASED and before.address and not person.listing.address:
         changes["email"] = before.address

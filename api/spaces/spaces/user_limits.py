@@ -66,7 +66,7 @@ def limits_json(
 
     Return empty bytes if no limit applies when the actor books for the owner. An empty `owner_id` is anonymous, and gets the field `new_member`.
     """
-    is_gone = state.departures.is_gone_on(owner_id, day.toordinal())
+    is_gone = owner_id in state.departures.by_user and state.departures.is_gone_on(owner_id, day.toordinal())
     if not (state.spaces.rules or state.accounts.own_limits or is_gone):
         return b""
     policy = policies.policy_for(state, owner_id, space.id) or NO_POLICY

@@ -100,7 +100,8 @@ def expire(tables: Tables) -> None:
 
 def has_expired(tables: Tables) -> bool:
     """Return whether any throttle key has expired and awaits deletion by `expire`."""
-    return bool(expired_keys(tables.accounts.login_failures, _ends_ms, tables.now_ms, 1))
+    failures = tables.accounts.login_failures
+    return bool(failures and expired_keys(failures, _ends_ms, tables.now_ms, 1))
 
 
 def _ends_ms(failures: LoginFailures) -> int:

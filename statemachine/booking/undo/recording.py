@@ -78,9 +78,9 @@ def terms_of(tables: Tables, user_id: str, place: Alternative) -> Terms:
     rules = tables.spaces.rules.get(place.space_id)
     if rules is not None:
         tables.meter.charge((len(rules.zones) + len(rules.group_policies)) // 8)
-    if rules is not None and rules.zones:
-        name = policies.zone_name(tables, place.space_id, place.seat_id)
-        zone = next((candidate for candidate in rules.zones if candidate.zone == name), None)
+        if rules.zones:
+            name = policies.zone_name(tables, place.space_id, place.seat_id)
+            zone = next((candidate for candidate in rules.zones if candidate.zone == name), None)
     if zone is not None:
         group_ids = (*group_ids, "", *zone.groups)
         zone = replace(zone, groups=())

@@ -198,8 +198,8 @@ def has_expired(tables: Tables) -> bool:
     """Return whether any daily counter or opt-out has expired and awaits deletion by `expire`."""
     store = tables.notifications
     return bool(
-        expired_keys(store.codes_asked, _count_ends_ms, tables.now_ms, 1)
-        or expired_keys(store.declined, _opt_out_ends_ms, tables.now_ms, 1)
+        (store.codes_asked and expired_keys(store.codes_asked, _count_ends_ms, tables.now_ms, 1))
+        or (store.declined and expired_keys(store.declined, _opt_out_ends_ms, tables.now_ms, 1))
     )
 
 
