@@ -114,7 +114,9 @@ async def _book(office: PassOffice, subject: str) -> str:
     await office.book(3, 14, "B1", token=customer, slots=2)
     await office.book(3, 11, "M1", subject=subject, attendees=[{"user_id": office.bob_id}])
     await office.book(3, 9, "A2", token=office.bob, slots=9)
-    await office.set(policy={"passes_required": True, "cancel_cutoff_minutes": 120})
+    # The employee's day shows free desks beside her own only if she may take a second one.
+    policy = {"passes_required": True, "one_seat_at_a_time": False, "cancel_cutoff_minutes": 120}
+    await office.set(policy=policy)
     await office.grant(30)
     await office.grant(30, unit="room_hour")
     await office.grant(5, user_id=await id_of(office.node, customer))

@@ -218,10 +218,12 @@ async def test_walk_in_is_no_free_guest_by_accident_and_can_register_to_buy(node
     await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
 
 
-async def test_import_of_plain_hours_waits_for_their_unit(node, page):
+async def test_import_of_plain_number_waits_for_its_unit(node, page):
     alice = await sell_hours(node)
+    room = {"id": "M1", "kind": "room", "capacity": 4}
+    await called(node, await node.admin(), f"{HQ}/seat-changes", {"add": [room]})
     await open_admin_view(page, "import?what=passes")
-    table = {"name": "hours.csv", "mimeType": "text/csv", "buffer": b"login,Hours\nalice,10\n"}
+    table = {"name": "hours.csv", "mimeType": "text/csv", "buffer": b"login,Balance\nalice,10\n"}
     await page.locator("[name=file]").set_input_files(table)
     await expect(page.get_by_label("Which unit is it?")).to_have_value("")
     await expect(page.locator("[data-act=import]")).to_have_count(0)
