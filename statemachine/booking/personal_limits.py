@@ -91,9 +91,8 @@ class Change:
         self.room = tables.spaces.is_room(want.space_id, want.seat_id)
         self.approved = tables.requests.approved_of(user_id)
         # A booking that is being restored counts in full, and not with its used part as well.
-        self.used = [
-            used for used in tables.bookings.partly_used(user_id, want.space_id) if used.id != want.booking_id
-        ]
+        partly_used = tables.bookings.partly_used(user_id, want.space_id)
+        self.used = [used for used in partly_used if used.id != want.booking_id] if partly_used else []
         self.pending_items: list[Place] = []
         for item in self.alike(pending_items) if pending_items else ():
             self.pending_items.append((item.booking_id, item.space_id, *range_of(item)))
@@ -187,11 +186,13 @@ class Change:
         A change that awaits approval counts with the longer of its approved and its requested time.
         """
         tables, user_id, space_id = self.tables, self.user_id, self.want.space_id
-        leaving = tables.bookings.by_id[self.leaving_id] if self.leaving_id else None
-        own = 0 if leaving is None else self._counted(leaving, first, last, leaving.id)
-        if own and leaving is not None and leaving.id in tables.bookings.continuations:
-            # The request names whole slots, so it includes the time of its first slot that an earlier part holds.
-            own += max(0, leaving.start_cell - self.start)
+        own = 0
+        if self.leaving_id:
+            leaving = tables.bookings.by_id[self.leaving_id]
+            own = self._counted(leaving, first, last, leaving.id)
+            if own and leaving.id in tables.bookings.continuations:
+                # The request names whole slots, so it includes the time of its first slot that an earlier part holds.
+                own += max(0, leaving.start_cell - self.start)
         others = tables.bookings.booked_cells(user_id, space_id, first, last) - own
         for part in self.continuing:
             if part.status in LIVE:  # `booked_cells` has counted it by its own start.

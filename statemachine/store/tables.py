@@ -210,9 +210,9 @@ class Tables:
     @property
     def has_erased_authors(self) -> bool:
         """Return whether erased users still have to be removed from other users' booking histories or pass ledger lines."""
-        return self.version >= gates.AUTHOR_ERASURE and bool(
-            self.bookings.authors.erased or self.passes.authors.erased
-        )
+        if not (self.bookings.authors.erased or self.passes.authors.erased):
+            return False
+        return self.version >= gates.AUTHOR_ERASURE
 
     @property
     def is_erasing(self) -> bool:
