@@ -13,9 +13,9 @@ from scripts.tools.simulator.world import Settings, World
 KINDS = {"assign", "unassign", "release", "reclaim", "book-studio", "join-studio", "cancel-studio"}
 
 
-def alone(restored_share: float = 0.0) -> Alone:
+def alone(restored_share: float = 0.0, seed: int = 1) -> Alone:
     """Run the workload. Restores affect only the twin, so a test that does not compare it needs none."""
-    world = Alone(1, fixed_desks=True, restored_share=restored_share)
+    world = Alone(seed, fixed_desks=True, restored_share=restored_share)
     world.run(30.0)
     return world
 
@@ -34,7 +34,7 @@ def test_checker_detects_booking_on_fixed_desk(monkeypatch) -> None:
 
 def test_checker_detects_fixed_desk_holder_reclaiming_booked_day(monkeypatch) -> None:
     monkeypatch.setattr(rules, "booked_days", lambda *_: [])
-    assert "are booked" in complaints(alone().state)[0]
+    assert "are booked" in complaints(alone(seed=3).state)[0]  # This seed often reclaims a booked day.
 
 
 @pytest.mark.nightly
