@@ -108,11 +108,15 @@ def _book_taken(office: Office) -> Command:
     return office.want("new", 0, cell(0))
 
 
-@command(BookSeat, "with a gap of ten years", by=REGULAR, expect="too-close")
-def _book_with_gap(office: Office) -> Command:
+def _want_with_gap(office: Office) -> Command:
     policy = Policy(gap_minutes=10 * 365 * 24 * 60)
     office.state.accounts.put_own_limits(OwnLimits(REGULAR, (OwnPolicy(SPACE, policy),)))
     return office.want("new", 0, cell(EMPTY_DAY))
+
+
+@command(BookSeat, "with a gap of ten years", by=REGULAR, expect="too-close")
+def _book_with_gap(office: Office) -> Command:
+    return _want_with_gap(office)
 
 
 @command(BookSeat, "with a gap of ten years and a continued stay", by=REGULAR, expect="too-close")
@@ -121,7 +125,7 @@ def _book_with_gap_and_stay(office: Office) -> Command:
     office.state.bookings.continuations[booking.id] = Continuation(
         booking.id, "first", booking.start_cell - 1
     )
-    return _book_with_gap(office)
+    return _want_with_gap(office)
 
 
 @command(BookFor)
