@@ -1,7 +1,7 @@
 """Staff whose browser is a day ahead of the space get the space's dates."""
 
 from tests.browser.assertions import expect
-from tests.browser.owners import MONDAY, SUNDAY, own_screen
+from tests.browser.owners import MONDAY, SUNDAY, booked, own_screen
 from tests.browser.support.dialogs import submit_dialog
 from tests.browser.support.front_desk import open_desk
 from tests.browser.support.navigation import open_admin_view
@@ -17,10 +17,12 @@ async def test_report_ends_on_the_date_of_the_space(node, open_page):
 
 
 async def test_last_month_is_offered_until_the_spaces_first_week_is_over(node, open_page):
-    node.replica.set_clock("2026-12-07T20:00:00+03:00")
     await office_with_admin_alice(node)
+    await booked(node, await node.user("carol"), "A1", MONDAY, 10)  # A month without rows is skipped.
+    node.replica.set_clock("2026-12-07T20:00:00+03:00")
     page = await own_screen(node, open_page, "mine", timezone=AHEAD)
     await open_admin_view(page, "month")
+    await expect(page.locator("main table")).to_contain_text("carol")
     await expect(page.locator("[name=month]")).to_have_value("2026-11")
 
 
