@@ -175,7 +175,7 @@ async def test_user_with_delegated_access_books_and_cancels_for_colleague(
     await bar(page).get_by_role("button", name="Book", exact=True).click()
     await expect(page.locator(".ticket-fact").first).to_contain_text("For bob")
     await close_ticket(page)
-    await expect(cell(page, "Desk A3, 10:00", "yours")).to_be_visible()
+    await expect(cell(page, "Desk A3, 10:00", "this person’s")).to_be_visible()
     bob_id = await id_of(node, bob)
     await page.goto(str(node.client.make_url("/#/mine")))
     await page.get_by_label("Whose bookings").select_option("bob")
