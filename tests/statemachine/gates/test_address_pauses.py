@@ -7,8 +7,10 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts import address_review, addresses
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing, DeleteAccount
+from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
 from deskraft.statemachine.accounts.personal_invitations.model import InvitePeople, PersonalLink
 from deskraft.statemachine.accounts.registration.model import Invite, RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.sso.model import AnswerApplicant, Claims, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.accounts.users.model import Listing, PasswordChanged, SetBlocked
@@ -374,3 +376,28 @@ def test_upgrade_of_many_accounts_continues_in_parts_within_the_work_budget():
         address_review.review_next(state, context, "")
         assert context.work < ENTRY_WORK // 2
     assert [addresses.is_paused(state, user_id) for user_id in user_ids] == [True, False] * 200
+
+
+def test_reset_link_of_a_returner_waits_for_the_upgrades_step_and_then_fails():
+    life = Life(10)
+    for first in range(0, 3000, 500):
+        names = (f"user{number}" for number in range(first, first + 500))
+        people = (NewPerson(name, name, name, address=f"{name}@corp.example") for name in names)
+        assert life.do(ImportPeople(tuple(people))).ok
+    assert life.lists("ada", OLD).ok
+    assert life.reset("ada").ok
+    assert life.do(
+        ImportPeople((NewPerson("ada", "ada", "ada", blocked=True, listing=Listing(address=OLD)),))
+    ).ok
+    life.world.now_ms += HOUR_MS
+    assert life.do(SetBlocked("ada", False)).ok
+    world, secret = life.world, life.secret()
+    while len(world.state.audit):
+        world.state.audit.evict_one()
+    assert world.do(AskReset("reset", secret, "ada", "")).ok
+    upgraded(world)
+    log_in = OpenSession("during", "ada", "hash", "", HOUR_MS)
+    outcomes = world.batch(world.envelope(FinishReset(secret, "new hash")), world.envelope(log_in))
+    assert [outcome.code for outcome in outcomes] == ["busy", "ok"]
+    drain(world)
+    assert world.do(FinishReset(secret, "hash")).code == "reset-ended"

@@ -72,6 +72,15 @@ def test_upgrade_takes_the_maker_from_the_audit_log(departure, leaves_first):
     )
 
 
+def test_older_secret_waits_until_the_upgrade_has_looked_up_its_maker():
+    world = with_secrets(10)
+    assert world.do(SetBlocked("ann", blocked=True), session="s-root").ok
+    unblock = SetBlocked("ann", blocked=False)
+    world.batch(world.envelope(RaiseVersion(11)), world.envelope(unblock, session="people", scope="sync"))
+    assert [outcome.code for *_, outcome in world.applied.results] == ["ok", "busy"]
+    assert world.do(unblock, session="people", scope="sync").code == "unauthenticated"
+
+
 def test_secret_whose_record_has_left_the_audit_log_stays_without_a_maker():
     world = with_secrets(10)
     while len(world.state.audit) > 1:
