@@ -13,6 +13,7 @@ from deskraft.statemachine.accounts.deletion.model import (
     LapseSweep,
     UnusedAccount,
 )
+from deskraft.statemachine.accounts.departures.desks import free_before_erasure
 from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.security_log import rules as security_log
 from deskraft.statemachine.accounts.users import rules as users
@@ -44,6 +45,8 @@ def delete_account(
         return context.refuse("user-not-found")
     if users.is_last_administrator(tables, user):
         return context.refuse("last-administrator")
+    if not free_before_erasure(tables, context, user.id):
+        return context.refuse("busy")
     return users.erase(tables, context, user, envelope.scope, "account-deleted")
 
 

@@ -71,16 +71,23 @@ def free(tables: Tables, context: ApplyContext, departure: Departure) -> None:
         tables.departures.put(replace(departure, stage="desks-freed", due_ms=0, unchecked=0))
 
 
-def free_before_erasure(tables: Tables, context: ApplyContext, user_id: str) -> None:
-    """Free a leaver's held desks now, because the erasure deletes the last day that keeps them out of the reports.
+def free_before_erasure(tables: Tables, context: ApplyContext, user_id: str) -> bool:
+    """Free a leaver's held desks now, because the erasure deletes the last day and the accounts that get the refunds.
 
-    Bookings beyond the work budget are left to the erasure. It does not anonymise its own entry's events, so this does.
+    Return False if the work budget ran out, so that the erasure must wait for a later entry.
+    An erasure does not anonymise its own entry's events, so this does.
     """
     if user_id not in tables.departures.holding:
-        return
+        return True
     first = len(context.events)
-    free(tables, context, tables.departures.by_user[user_id])
+    departure = tables.departures.by_user[user_id]
+    # Freeing cannot pause, so a paused timer runs on, in case the erasure is not repeated.
+    due_ms = departure.due_ms or context.now_ms + departure.paused_ms
+    free(tables, context, replace(departure, due_ms=due_ms, paused_ms=0))
+    if user_id in tables.departures.holding:
+        return False
     context.events[first:] = [(at, without_user(event, user_id)) for at, event in context.events[first:]]
+    return True
 
 
 def _annul(tables: Tables, context: ApplyContext, booking: Booking, last_day: int) -> None:

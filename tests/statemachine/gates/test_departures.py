@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
 from deskraft.statemachine.accounts.departures.model import Departure, SetLastDay
+from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import SetBlocked
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.limits import DESKS_HELD_MS, ENTRY_WORK
@@ -53,6 +55,28 @@ def test_many_bookings_are_freed_within_the_work_budget_across_a_restart():
     assert max(drain(world)) < 2 * ENTRY_WORK
     assert {booking.status for booking in world.state.bookings.by_id.values()} <= {"cancelled"}
     assert world.state.departures.by_user["ann"].stage == "desks-freed"
+    assert_valid_and_restorable(world)
+
+
+def test_deleting_a_leaver_waits_until_all_held_bookings_are_annulled():
+    world = LargeOffice(1)
+    for number in range(500):
+        world.ok(world.want(f"b{number}", "A0", 2 + number // 10, number % 10), "ann")
+    assert send_as(world, SetLastDay("ann", DATE)).ok
+    for step_ms in (DAY_MS, 4 * DAY_MS):
+        world.now_ms += step_ms
+        drain(world)
+    password_hash = world.state.accounts.users["root"].password_hash
+    assert world.do(OpenSession("s-root", "root", password_hash, "", DAY_MS)).ok
+    assert send_as(world, DeleteAccount("ann")).code == "busy"
+    assert_valid_and_restorable(world)
+    while (code := send_as(world, DeleteAccount("ann")).code) == "busy":
+        assert world.applied.work < 2 * ENTRY_WORK
+    drain(world)
+    assert code == "ok"
+    assert {(each.status, used_cells(each)) for each in world.state.bookings.by_id.values()} == {
+        ("cancelled", 0)
+    }
     assert_valid_and_restorable(world)
 
 

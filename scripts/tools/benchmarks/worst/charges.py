@@ -74,7 +74,10 @@ def _measure_case(case: EntryCase, office: Office) -> list[Charge]:
     stranger = REGULAR if case.by == MEMBER else MEMBER
     by_stranger = run.in_fork(partial(_send, office, f"{case.name}, by another user", command, stranger))
     declared = _send(office, case.name, command, case.by)
-    assert declared.code == case.expect, declared
+    code = declared.code
+    while code == "busy":  # A node resends a command whose preparation has spent the entry's budget.
+        code = office.batch(office.envelope_of(command, case.by))[0].code
+    assert code == case.expect, declared
     return [by_stranger, declared, _send(office, f"{case.name}, repeated", command, case.by)]
 
 
