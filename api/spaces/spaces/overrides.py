@@ -100,13 +100,27 @@ def override_after(
     changes = _changes(body)
     fields = (set_fields(stored) if stored else {}) | changes
     own_fields = {name: value for name, value in fields.items() if value is not None}
-    before = merged(base, [stored] if stored else [])
-    after = merged(base, [GroupPolicy("", *stored_form(own_fields))])
+    before, after = [stored] if stored else [], [GroupPolicy("", *stored_form(own_fields))]
+    bases = _possible_bases(base, rules)
     if version < SINCE["OwnPolicy.inherited"]:
-        own_fields = {name: getattr(after, name) for name in BITS}
-    if changes.get("one_seat_at_a_time") is None and _lacks_one_seat(before, after, rules, rules):
+        own_fields = {name: getattr(merged(base, after), name) for name in BITS}
+        bases = [base]
+    if changes.get("one_seat_at_a_time") is None and any(
+        _lacks_one_seat(merged(policy, before), merged(policy, after), rules, rules) for policy in bases
+    ):
         own_fields["one_seat_at_a_time"] = True
     return stored_form(own_fields)
+
+
+def _possible_bases(base: Policy, rules: SpaceRules) -> list[Policy]:
+    """Return the policies that limits can come to inherit from, because joining or leaving a group changes no limits.
+
+    A user can leave all groups. Where desks cost hours, limits choose desk days only because other limits may require passes.
+    """
+    bases = [base, rules.policy]
+    if rules.policy.desks_by_hour:
+        bases.append(replace(rules.policy, passes_required=True))
+    return bases
 
 
 def _changes(body: OverrideBody) -> dict[str, int | None]:

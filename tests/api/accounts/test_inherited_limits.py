@@ -136,8 +136,7 @@ async def test_passes_for_all_desks_turn_one_seat_at_a_time_on_beside_a_paid_zon
     ("limits", "change", "is_limited"),
     [
         ({"passes_required": True}, {"desks_by_hour": False}, True),
-        ({"desks_by_hour": False}, {"passes_required": True}, True),
-        ({"desks_by_hour": False}, {"passes_required": True, "one_seat_at_a_time": False}, False),
+        ({"passes_required": True}, {"desks_by_hour": False, "one_seat_at_a_time": False}, False),
         ({"weekly_minutes": 600}, {"passes_required": True}, False),
     ],
 )
@@ -151,6 +150,32 @@ async def test_desk_days_that_begin_by_inheritance_turn_one_seat_at_a_time_on(
     assert in_force(office).one_seat_at_a_time == is_limited
     if set_limits is set_team:
         assert not office.node.replica.state.spaces.rules["hq"].policy.one_seat_at_a_time
+
+
+@pytest.mark.parametrize("set_limits", [set_own, set_team])
+async def test_desk_days_that_begin_by_joining_a_group_book_one_seat(office, set_limits):
+    await office.post(GROUPS, {"id": "paying", "name": "Paying"}, status=201)
+    await office.set(policy={"passes_required": False, "desks_by_hour": True, "one_seat_at_a_time": False})
+    await set_limits(office, desks_by_hour=False)
+    groups = [{"group": "team", "policy": {}}, {"group": "paying", "policy": {"passes_required": True}}]
+    await office.set(group_policies=groups)
+    await office.node.post(f"{GROUPS}/paying/members", {"add": [office.alice_id]}, office.admin)
+    assert in_force(office).passes_required and in_force(office).one_seat_at_a_time
+
+
+async def test_desk_days_that_begin_by_leaving_a_group_book_one_seat(office):
+    await office.set(policy={"passes_required": False, "one_seat_at_a_time": False})
+    await set_team(office, desks_by_hour=True)
+    await set_own(office, passes_required=True)
+    await office.node.post(f"{GROUPS}/team/members", {"remove": [office.alice_id]}, office.admin)
+    assert not in_force(office).desks_by_hour and in_force(office).one_seat_at_a_time
+
+
+@pytest.mark.parametrize("set_limits", [set_own, set_team])
+async def test_flat_rate_that_names_desk_days_keeps_several_seats(office, set_limits):
+    await office.set(policy={"desks_by_hour": True, "one_seat_at_a_time": False})
+    await set_limits(office, passes_required=False, desks_by_hour=False)
+    assert not in_force(office).one_seat_at_a_time
 
 
 async def test_one_desk_day_books_one_desk_after_a_switch_from_hours(office):
