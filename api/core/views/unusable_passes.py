@@ -32,11 +32,12 @@ class Spending:
     def choose_unit(self, user_id: str, group_id: str, candidates: Sequence[Unit]) -> list[Unit]:
         """Return the unit of an amount that names none, or several units if staff must choose.
 
-        The first candidate applies if the holder can spend it, or is not yet charged in any candidate.
+        The first candidate applies if the holder can spend it, or if nothing charges the holder yet.
         """
         charged: set[Unit] = set().union(*self._units_of_spenders(AccountKey(user_id, group_id, "day")))
-        spendable = [unit for unit in candidates if unit in charged]
-        return [candidates[0]] if candidates[0] in charged or not spendable else spendable
+        if candidates[0] in charged or not charged:
+            return [candidates[0]]
+        return [unit for unit in candidates if unit in charged] or list(candidates)
 
     def is_unusable(self, key: AccountKey) -> bool:
         """Return whether no space charges the holder in this unit.

@@ -99,3 +99,11 @@ async def test_unnamed_unit_follows_the_seats_of_the_only_zone_that_costs_passes
     assert await preview(office, "login,Hours\nalice,10") == ([unit], [])
     line = await office.post(PASSES, {"user_id": office.alice_id, "amount": 10}, status=201)
     assert line["unit"] == unit
+
+
+async def test_plain_hours_are_a_question_if_the_holder_can_spend_only_days(office):
+    await change_space(office, "/seats/B1", {"kind": "desk"})
+    await office.set(policy={"desks_by_hour": False})
+    table = "login,Hours\nalice,10"
+    assert await preview(office, table) == ([], ["plain-unit"])
+    assert await preview(office, table, {"plain-unit": "room_hour"}) == (["room_hour"], [])
