@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, insort
 from collections import OrderedDict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from itertools import chain, islice
 from typing import Any, cast
 
@@ -26,6 +26,7 @@ from deskraft.statemachine.booking.passes.units import UNITS, Unit, is_per_date
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import (
     LEDGER_LINES_EXAMINED,
+    LEDGER_SALES_SPARED,
     MAX_LEDGER_LINES,
     MAX_LEDGER_LINES_PER_HOLDER,
     MAX_PASS_ACCOUNTS,
@@ -37,6 +38,7 @@ from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE, Timers
 UserDay = tuple[str, str, int]  # A user id, a space id and a day.
 Holder = tuple[str, str]  # A user id and a group id; the id that does not apply is empty.
 _ALL: Holder = ("", "")
+_SALES = ("granted", "corrected")  # The kinds of lines from which invoices are written.
 
 
 class PassStore:
@@ -155,10 +157,10 @@ class PassStore:
         lists = (self.hourly_days.get(hourly_day, ()) for hourly_day in _hourly_days(user_id, dues))
         return list(dict.fromkeys(chain.from_iterable(lists)))
 
-    def add_line(self, line: LedgerLine, *, carry: bool = False) -> int:
+    def add_line(self, line: LedgerLine, *, carry: bool = False, sales_from_ms: int = NEVER_MS) -> int:
         """Append a line to the ledger, and make room if a size limit is exceeded. Return the number of old lines examined.
 
-        With `carry`, old lines are added together instead of deleted.
+        With `carry`, old lines are added together instead of deleted. Sales since `sales_from_ms` are added together last.
         """
         self.ledger[line.number] = line
         self.count = max(self.count, line.number)
@@ -171,7 +173,8 @@ class PassStore:
         examined = 0
         for holder in holders:
             if len(self.lines_of.get(holder, ())) > MAX_LEDGER_LINES_PER_HOLDER:
-                examined += self._evict([self.lines_of[holder]], (holders[-1], holder), carry=carry)
+                lists = [self.lines_of[holder]]
+                examined += self._evict(lists, (holders[-1], holder), sales_from_ms, carry=carry)
         if len(self.ledger) > MAX_LEDGER_LINES:
             # Lines with nothing to be added to gather at the ledger's start. The holder of a line from the middle probably has
             # many old lines, and is a different holder each time.
@@ -179,10 +182,14 @@ class PassStore:
             of_holders = [
                 self.lines_of.get(holder, {}) for holder in (*_holders_of(middle)[:1], *holders[:1])
             ]
-            examined += self._evict([self.ledger, *of_holders], (*holders[-1:], _ALL), carry=carry)
+            examined += self._evict(
+                [self.ledger, *of_holders], (*holders[-1:], _ALL), sales_from_ms, carry=carry
+            )
         return examined
 
-    def _evict(self, lists: list[Iterable[int]], holders: Iterable[Holder], *, carry: bool) -> int:
+    def _evict(
+        self, lists: Sequence[Iterable[int]], holders: Iterable[Holder], sales_from_ms: int, *, carry: bool
+    ) -> int:
         """Remove a line from the first of `lists`, which is full, and return the number of lines examined.
 
         The oldest refund of the first holder in `holders` that has one is netted against its charge. That changes no date's
@@ -198,16 +205,10 @@ class PassStore:
                 for holder in (*_holders_of(line), _ALL):
                     _unlist(self.refunds_of, holder, line.number)
                 self.ledger[line.number] = replace(line, reverses=0)
-            for numbers in lists:
-                oldest: dict[tuple[AccountKey, str], LedgerLine] = {}
-                for later in map(self.ledger.__getitem__, islice(numbers, LEDGER_LINES_EXAMINED)):
-                    examined += 1
-                    if (
-                        not later.reverses
-                        and (earlier := oldest.setdefault((later.key, later.kind), later)) is not later
-                    ):
-                        self._carry(earlier, later)
-                        return examined
+            pair, examined = self._pair_to_carry(lists, sales_from_ms)
+            if pair is not None:
+                self._carry(*pair)
+                return examined
         self._drop_line(line.number)
         if (charge := self.ledger.get(line.reverses)) is not None:
             amount, balance = charge.amount + line.amount, charge.balance + line.amount
@@ -215,6 +216,28 @@ class PassStore:
             if not amount:
                 self._drop_line(charge.number)
         return examined
+
+    def _pair_to_carry(
+        self, lists: Iterable[Iterable[int]], sales_from_ms: int
+    ) -> tuple[tuple[LedgerLine, LedgerLine] | None, int]:
+        """Return two old lines of one account and kind, if there are any, and the number of lines examined.
+
+        Recent sales may not be invoiced yet, so up to LEDGER_SALES_SPARED of them are passed over for another pair.
+        """
+        examined = 0
+        sales = []
+        for numbers in lists:
+            oldest: dict[tuple[AccountKey, str], LedgerLine] = {}
+            for later in map(self.ledger.__getitem__, islice(numbers, LEDGER_LINES_EXAMINED)):
+                examined += 1
+                if later.reverses or (earlier := oldest.setdefault((later.key, later.kind), later)) is later:
+                    continue
+                if later.at_ms < sales_from_ms or later.kind not in _SALES:
+                    return (earlier, later), examined
+                sales.append((earlier, later))
+                if len(sales) > LEDGER_SALES_SPARED:
+                    return sales[0], examined
+        return (sales[0] if sales else None), examined
 
     def _carry(self, earlier: LedgerLine, later: LedgerLine) -> None:
         """Replace two lines of one account and kind by their sum, which takes the later line's place."""

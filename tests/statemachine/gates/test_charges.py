@@ -158,6 +158,36 @@ def test_full_ledger_keeps_its_totals_from_rules_version_5(version: int, amounts
         assert [line.amount for line in world.state.passes.ledger.values()] == amounts
 
 
+@pytest.mark.parametrize(
+    ("version", "days_later", "amounts"),
+    [(10, 99, [14, -1, -1, -1]), (11, 99, [9, 5, -2, -1]), (11, 101, [14, -1, -1, -1])],
+)
+def test_full_ledger_keeps_recent_sales_from_rules_version_11(
+    version: int, days_later: int, amounts: list[int]
+) -> None:
+    with limited({LIMITS + "MAX_LEDGER_LINES_PER_HOLDER": 4}):
+        world = selling(version)
+        grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(5))
+        assert world.do(AdjustPasses((grant,)), session="s-root").ok
+        world.now_ms += days_later * DAY_MS
+        world.batch()
+        assert world.do(OpenSession("s-ann", "ann", "hash-ann", "", DAY_MS), scope="login:ann").ok
+        for day in range(200, 203):
+            start = FREE_CELL + day * CELLS_PER_DAY
+            world.booked(f"b{day}", "A1", start, grid=world.grid((start, 1)))
+        assert [line.amount for line in world.state.passes.ledger.values()] == amounts
+
+
+@pytest.mark.parametrize("spared", [0, 32])
+def test_ledger_that_is_full_of_recent_sales_keeps_its_total(spared: int) -> None:
+    with limited({LIMITS + "MAX_LEDGER_LINES_PER_HOLDER": 2, LIMITS + "LEDGER_SALES_SPARED": spared}):
+        world = selling(11)
+        for amount in 5, 3:
+            grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(amount))
+            assert world.do(AdjustPasses((grant,)), session="s-root").ok
+        assert [line.amount for line in world.state.passes.ledger.values()] == [14, 3]
+
+
 @pytest.mark.parametrize(("version", "unit"), [(7, ""), (8, "day")])
 def test_refusal_names_the_lacking_unit_from_rules_version_8(version: int, unit: str) -> None:
     outcome = selling(version).book(user="bob")
