@@ -21,13 +21,14 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
 from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, MAX_EXPORT_SECONDS, XLSX_TYPE, table_response
 from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.views.booking_terms import has_paid
 from deskraft.api.core.views.serializers import status_at
 from deskraft.api.imports import assignments, attendees
 from deskraft.api.imports.directory import seats_of
 from deskraft.api.imports.seats import cells_of
 from deskraft.node.archive.reader import scan
 from deskraft.statemachine.booking.bookings.history import is_checked_in
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -157,7 +158,7 @@ def _booking(state: State, booking: Booking, status: str, zones: dict[str, Any])
         instant_of_ms(booking.created_at_ms, zone).isoformat(),
         booking.id,
         attendees.cell_of(state, booking.id),
-        _yes(booking.status in LIVE and booking.id in state.passes.payments),
+        _yes(has_paid(state, booking)),
     )
 
 

@@ -25,6 +25,7 @@ ITEM = {
     "assignment_id": None,
     "visitors": [],
     "no_show_from": None,
+    "passes_paid": False,
 }
 
 

@@ -76,6 +76,12 @@ def _cancel_by_ms(state: State, booking: Booking) -> int:
     return deadline_ms
 
 
+def has_paid(state: State, booking: Booking) -> bool:
+    """Return whether passes have paid for a live booking, here or before it was imported."""
+    payment = state.passes.payments.get(booking.id)
+    return booking.status in LIVE and payment is not None and bool(payment.paid)
+
+
 def shown_passes(state: State, booking: Booking) -> list[Paid]:
     """Return the passes that accounts have paid for a booking, in one unit. Its own desk hours outrank a shared desk day."""
     payment = state.passes.payments.get(booking.id)

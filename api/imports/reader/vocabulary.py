@@ -138,7 +138,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "status": f"{_STATUS}, booking status, статус брони, статус бронирования, @history.column.status",
         "approval": "approval status, статус утверждения, genehmigungsstatus",
         "cancelled": _CANCELLED,
-        "passes_paid": "passes paid",
+        "passes_paid": "passes paid, @history.column.passes_paid",
         "login": _LOGIN,
         "email": EMAIL,
         "guest": "guest, guest name, гость, имя гостя, gast",

@@ -49,6 +49,7 @@ async def test_day_view_lists_bookings_only_for_staff_of_space(node: Node) -> No
             "assignment_id": None,
             "visitors": [],
             "no_show_from": booking["starts_at"].replace(":00:00+", ":15:00.000+"),
+            "passes_paid": False,
         }
         for booking, who in ((early, user), (guest, None), (mine, user))
     ]
@@ -100,6 +101,7 @@ async def test_day_view_csv_escapes_spreadsheet_formulas(node: Node) -> None:
         "id": made["id"],
         "display_name": "",
         "visitors": "",
+        "passes_paid": "no",
     }
 
 

@@ -29,3 +29,19 @@ async def test_booking_that_this_cluster_has_refunded_is_charged_again(office):
     table, _ = await cancelled_export(office)
     assert (await import_table(office.node, "bookings", table))["added"] == 1
     assert await office.left() == 9
+
+
+@pytest.mark.parametrize(
+    ("heading", "mark"), [("passes_paid", "yes"), ("Paid with passes", "1"), ("Оплачено абонементом", "1")]
+)
+async def test_paid_booking_of_the_front_desks_file_spends_no_passes_elsewhere(office, heading, mark):
+    await office.grant(10)
+    path = await office.book(2)
+    day = f"/api/v1/spaces/hq/day?date={office.day(2)}"
+    assert (await office.get(day, office.admin))["items"][0]["passes_paid"]
+    table = await (await office.node.get(f"{day}&format=csv", office.admin)).text()
+    await office.post(f"{path}/cancel", token=office.alice)
+    table = table.replace(path.rpartition("/")[2], "of-another-cluster")
+    table = table.replace("passes_paid", heading).replace(",yes", f",{mark}")
+    assert (await import_table(office.node, "bookings", table))["added"] == 1
+    assert await office.left() == 10
