@@ -102,7 +102,5 @@ TABLE = {access: dict(zip(Cause, _ROWS[access], strict=True)) for access in Acce
 @cache
 def ended_by(cause: Cause, version: int = VERSION) -> frozenset[Access]:
     """Return the kinds of access that `cause` revokes or marks for review under this rules version."""
-    acting = [END, NEW, REV] if version >= gates.WIDER_REVOCATION else [END]
-    if version >= gates.SECRETS_HAVE_MAKERS:
-        acting.append(ORP)
+    acting = [END, NEW, REV, ORP] if version >= gates.WIDER_REVOCATION else [END]
     return frozenset(access for access in Access if TABLE[access][cause] in acting)
