@@ -5,18 +5,15 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy, SetLimits
 from deskraft.statemachine.accounts.users.model import ERASED
-from deskraft.statemachine.booking.assignments.model import EVERY_WEEKDAY, NO_END, AssignSeat, NewAssignment
 from deskraft.statemachine.booking.policies import policy_for
 from deskraft.statemachine.limits import MAX_PAST_ROWS_EACH, PAST_SWEEP_STEP
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Policy, SpaceRules
+from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy, SpaceRules
 from deskraft.statemachine.spaces.spaces.overrides import stored_form
-from scripts.tools.model.builders import DAY_MS
+from scripts.tools.model.builders import DAY_MS, new_space
 from tests.statemachine.support.offices import StaffedOffice
-from tests.statemachine.support.spaces import DATE
 from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_as, upgraded
 
 FLAT = OwnPolicy("hq", Policy())
@@ -88,14 +85,9 @@ def test_earlier_terms_are_bounded_and_anonymised_in_steps():
     assert {row.user_id for row in rows.values()} == {ERASED}
 
 
-@pytest.mark.parametrize(("version", "holders"), [(10, ["bob"]), (11, ["ann", "bob"])])
-def test_hand_over_keeps_a_desks_past_with_its_holder_from_rules_version_11(version, holders):
+@pytest.mark.parametrize(("version", "is_stored"), [(10, False), (11, True)])
+def test_creation_of_a_space_is_stored_from_rules_version_11(version, is_stored):
     world = StaffedOffice(version=version)
-    desk = NewAssignment("fixed", "hq", "A1", "ann", DATE, NO_END, EVERY_WEEKDAY)
-    revision = world.state.spaces.by_id["hq"].revision
-    assert send_as(world, AssignSeat(desk, revision, ((0, 0),), ChangeConsent("", "keep", ""))).ok
-    keep_root_logged_in(world)
-    world.now_ms += DAY_MS
-    assert send_as(world, TransferHoldings("ann", "bob", meetings_only=False, new_ids=())).ok
-    assert [desk.user_id for desk in world.state.assignments.of_space("hq")] == holders
+    assert send_as(world, CreateSpace(new_space("annex"))).ok
+    assert upgraded(world).state.past.created.get("annex") == (world.now_ms // CELL_MS if is_stored else None)
     assert_valid_and_restorable(world)
