@@ -46,7 +46,7 @@ class Groups:
         await self._client.send_no_content("PATCH", _path(group_id), {"name": name}, key=key)
 
     async def remove(self, group_id: str, *, key: str | None = None) -> None:
-        """Remove a group. Raises Refused: "group-in-use" while a zone is reserved for it."""
+        """Remove a group. Raises Refused: "group-in-use" while it has limits or a reserved zone."""
         await self._client.send_no_content("DELETE", _path(group_id), None, key=key)
 
     async def change(
