@@ -113,9 +113,10 @@ def override_after(
 
 
 def _possible_bases(base: Policy, rules: SpaceRules) -> list[Policy]:
-    """Return the policies that limits can come to inherit from, because joining or leaving a group changes no limits.
+    """Return the policies that limits can come to inherit from when a user joins or leaves a group.
 
-    A user can leave all groups. Where desks cost hours, limits choose desk days only because other limits may require passes.
+    A user can leave all groups. Where desks cost hours, limits choose desk days only because other limits
+    may require passes.
     """
     bases = [base, rules.policy]
     if rules.policy.desks_by_hour:

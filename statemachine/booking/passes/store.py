@@ -160,7 +160,8 @@ class PassStore:
     def add_line(self, line: LedgerLine, *, carry: bool = False, sales_from_ms: int = NEVER_MS) -> int:
         """Append a line to the ledger, and make room if a size limit is exceeded. Return the number of old lines examined.
 
-        With `carry`, old lines are added together instead of deleted. Sales since `sales_from_ms` are added together last.
+        With `carry`, old lines are added together instead of deleted. Sales since `sales_from_ms` are added
+        together last.
         """
         self.ledger[line.number] = line
         self.count = max(self.count, line.number)
@@ -222,7 +223,7 @@ class PassStore:
     ) -> tuple[tuple[LedgerLine, LedgerLine] | None, int]:
         """Return two old lines of one account and kind, if there are any, and the number of lines examined.
 
-        Recent sales may not be invoiced yet, so up to LEDGER_SALES_SPARED of them are passed over for another pair.
+        Recent sales may not be invoiced yet, so up to LEDGER_SALES_SPARED of them are passed over.
         """
         examined = 0
         sales = []
