@@ -74,13 +74,22 @@ READS_SINCE_10 = {
     "bob": ("/bookings/{owed}",),
     ADMIN_LOGIN: ("/admin/reports/people?from={day20}&to={day21}",),
 }
+READS_SINCE_11 = {
+    "bob": ("/bookings/{running}", "/bookings/{running}/history"),
+    ADMIN_LOGIN: (
+        "/admin/spaces/annex", "/admin/users/{fay}", "/admin/reports/people?from={week_ago}&to={yesterday}",
+        "/admin/reports/occupancy?space_id=annex&from={week_ago}&to={yesterday}&by=seat",
+    ),
+}
 READS_BY_VERSION: dict[int, Mapping[str, tuple[str, ...]]] = {
     1: READS, 2: READS_SINCE_2, 3: READS_SINCE_3, 4: READS_SINCE_4, 5: READS_SINCE_5, 10: READS_SINCE_10,
+    11: READS_SINCE_11,
 }
 LOFT = {
     "id": "loft", "name": "Loft", "timezone": "UTC", "opens": "00:00", "closes": "24:00", "slot_minutes": 30,
     "seats": [{"id": "L1"}, {"id": "L2"}],
 }
+ANNEX = LOFT | {"id": "annex", "name": "Annex", "seats": [{"id": "X1"}, {"id": "X2"}, {"id": "X3"}]}
 PAID_SEATS = {"id": "P1"}, {"id": "M1", "label": "Library", "kind": "room", "capacity": 4}
 # fmt: on
 
@@ -228,6 +237,8 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
     await call.post("bob", "/bookings", _place(clock, "A2", 1))
     if rules >= 3:
         await _begin_version_3(call, clock, names)
+    if rules >= 11:
+        await _begin_version_11(call, clock, names)
     cluster.kill_all()
     clock.jump(timedelta(days=10))
     for node in cluster:
@@ -246,6 +257,8 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
         await _use_version_5(call, clock, names)
     if rules >= 10:
         await _use_version_10(call, clock, names)
+    if rules >= 11:
+        await _use_version_11(call, clock, names)
     wanted = [
         (user, path.format_map(names))
         for version, reads in READS_BY_VERSION.items()
@@ -274,6 +287,8 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
         await call.post(ADMIN_LOGIN, f"/admin/users/{names['dan']}/transfer", {"to": "bob"})
     if rules >= 10:
         await call.post("bob", f"/bookings/{names['owed']}/cancel")
+    if rules >= 11:
+        await call.post(ADMIN_LOGIN, f"/admin/users/{names['fay']}/last-day", {"last_day": names["day21"]})
     last = _place(clock, "A9", 4)
     await call.post("ada", "/bookings", last, key="last")
     reads = [await call.read(user, path) for user, path in wanted]
@@ -347,10 +362,14 @@ async def _begin_version_3(call: Caller, clock: Clock, names: dict[str, str]) ->
         await call.post(ADMIN_LOGIN, "/admin/passes", {"user_id": names["ada"], **grant})
     await call.post("ada", "/bookings", _place(clock, "P1", 1, 16, "loft"))
     names["archived_meeting"] = await _meet(call, clock, names)
+    names["ended"] = (await call.post("ada", "/bookings", _long_stay(clock, "loft", "L2")))["id"]
+
+
+def _long_stay(clock: Clock, space_id: str, seat_id: str) -> dict[str, Any]:
+    """Return a booking that is in progress ten days from now."""
     hour_before = clock.now() + timedelta(days=10, hours=-1)
     start = hour_before.replace(minute=0, second=0, microsecond=0).isoformat()
-    long_stay = {"space_id": "loft", "seat_id": "L2", "starts_at": start, "slots": 8}
-    names["ended"] = (await call.post("ada", "/bookings", long_stay))["id"]
+    return {"space_id": space_id, "seat_id": seat_id, "starts_at": start, "slots": 8}
 
 
 async def _meet(call: Caller, clock: Clock, names: dict[str, str]) -> str:
@@ -424,3 +443,26 @@ async def _use_version_10(call: Caller, clock: Clock, names: dict[str, str]) -> 
     for days in (20, 21):
         names["owed"] = (await call.post("bob", "/bookings", _place(clock, "P1", days, 10, "loft")))["id"]
     await call.post(ADMIN_LOGIN, "/admin/groups/lodgers", method="DELETE")
+
+
+async def _begin_version_11(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    """Open a space that charges, with two flat rates and a booking that is in progress on day ten."""
+    await call.post(ADMIN_LOGIN, "/admin/spaces", ANNEX)
+    await call.post(ADMIN_LOGIN, "/admin/spaces/annex", {"policy": {"passes_required": True}}, "PATCH")
+    names["fay"] = (await call.post("", "/auth/register", {"login": "fay", "password": PASSWORD}))["id"]
+    flat_rate = {"policies": [{"space_id": "annex", "policy": {"passes_required": False}}]}
+    for login in ("bob", "fay"):
+        await call.post(ADMIN_LOGIN, f"/admin/users/{names[login]}/limits", flat_rate)
+    await call.post("bob", "/bookings", _place(clock, "X3", 5, 10, "annex"))
+    names["running"] = (await call.post("bob", "/bookings", _long_stay(clock, "annex", "X1")))["id"]
+
+
+async def _use_version_11(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    """Move the running booking, replace the settings that reports on the past need, and set a last day."""
+    names["week_ago"], names["yesterday"] = _date(clock, -7), _date(clock, -1)
+    await call.post(ADMIN_LOGIN, f"/bookings/{names['running']}/move", {"seat_id": "X2"})
+    await call.post(ADMIN_LOGIN, f"/admin/users/{names['fay']}/limits", {"policies": []})
+    await call.post(ADMIN_LOGIN, f"/admin/users/{names['fay']}/last-day", {"last_day": names["day20"]})
+    await call.post(ADMIN_LOGIN, "/admin/spaces/annex/seats/X3", {"retired": True}, "PATCH")
+    change = {"slot_minutes": 15, "policy": {"passes_required": False}}
+    await call.post(ADMIN_LOGIN, "/admin/spaces/annex", change, "PATCH")

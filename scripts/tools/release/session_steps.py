@@ -91,5 +91,9 @@ STEPS = (
     Step("", 0, "GET", f"/api/v1/spaces/loft/day?date={DATE}", user="admin"),
     Step("", 0, "GET", f"/api/v1/spaces/loft/availability?date={DATE}", user="bob"),
     Step("", 0, "DELETE", ASSIGNMENT, user="admin", expect=204),
+
+    Step("", 0, "POST", "/api/v1/admin/users/{eve_id}/last-day", {"last_day": "2030-12-31"}, "admin", expect=204),
+    Step("", 0, "POST", "/api/v1/admin/spaces/loft/seats", {"id": "L2"}, "admin", expect=201),
+    Step("", 0, "PATCH", "/api/v1/admin/spaces/loft", {"slot_minutes": 30, "policy": {"passes_required": True}}, "admin"),
 )
 # fmt: on
