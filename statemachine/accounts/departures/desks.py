@@ -74,19 +74,18 @@ def free(tables: Tables, context: ApplyContext, departure: Departure) -> None:
 def free_before_erasure(tables: Tables, context: ApplyContext, user_id: str) -> bool:
     """Free a leaver's held desks now, because the erasure deletes the last day and the accounts that get the refunds.
 
-    Return False if the work budget ran out, so that the erasure must wait for a later entry.
-    An erasure does not anonymise its own entry's events, so this does.
+    Return False if the work budget ran out. The timer then frees the rest, and the erasure must wait for it.
+    An erasure does not anonymise its own entry's events, so this does, also those of the timer.
     """
-    if user_id not in tables.departures.holding:
+    departure = tables.departures.by_user.get(user_id)
+    if departure is None:
         return True
-    first = len(context.events)
-    departure = tables.departures.by_user[user_id]
-    # Freeing cannot pause, so a paused timer runs on, in case the erasure is not repeated.
-    due_ms = departure.due_ms or context.now_ms + departure.paused_ms
-    free(tables, context, replace(departure, due_ms=due_ms, paused_ms=0))
+    if departure.stage == "desks-held":
+        free(tables, context, replace(departure, due_ms=context.now_ms, paused_ms=0))
     if user_id in tables.departures.holding:
         return False
-    context.events[first:] = [(at, without_user(event, user_id)) for at, event in context.events[first:]]
+    context.work += len(context.events)
+    context.events[:] = [(at, without_user(event, user_id)) for at, event in context.events]
     return True
 
 

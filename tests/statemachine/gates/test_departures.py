@@ -72,8 +72,9 @@ def test_deleting_a_leaver_waits_until_all_held_bookings_are_annulled():
     assert_valid_and_restorable(world)
     while (code := send_as(world, DeleteAccount("ann")).code) == "busy":
         assert world.applied.work < 2 * ENTRY_WORK
+    naming = {type(event).__name__ for _, event in world.applied.events if "'ann'" in repr(event)}
+    assert (code, naming) == ("ok", {"AccountErased"})
     drain(world)
-    assert code == "ok"
     assert {(each.status, used_cells(each)) for each in world.state.bookings.by_id.values()} == {
         ("cancelled", 0)
     }
