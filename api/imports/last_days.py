@@ -61,7 +61,7 @@ class LastDays:
     def count(self, planned: NewPerson) -> int:
         """Count the desks after the last day that a row changes, and return that day, or 0 if it is cleared."""
         assert planned.leaving is not None, "only `leaving` changes a last day"
-        last_day = planned.leaving.last_day
+        last_day = dates.day_to_restore(self._state, planned.user_id, self._today) or planned.leaving.last_day
         if planned.leaving.has_ended:
             last_day = min(self._today, self._state.departures.last_day_of(planned.user_id) or self._today)
         if last_day:

@@ -6,7 +6,7 @@ membership as a whole ends when its last day has ended in all of them.
 
 from __future__ import annotations
 
-from deskraft.statemachine.accounts.departures.model import LastDaySet
+from deskraft.statemachine.accounts.departures.model import Departure, LastDaySet
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.passes.plans import date_at, westernmost_zone
 from deskraft.statemachine.record import CELL_MS
@@ -52,6 +52,26 @@ def is_held(tables: Tables, booking: Booking) -> bool:
     return is_desk_after(tables, booking, departures.last_day_of(booking.user_id))
 
 
+def put_coming(
+    tables: Tables, context: ApplyContext, actor_id: str, user_id: str, last_day: int, *, by_list: bool
+) -> int:
+    """Store a last day that has caused no block, and return the position of the event."""
+    due_ms = max(end_ms(tables, context, last_day), context.now_ms)
+    tables.departures.put(Departure(user_id, last_day, by_list, "coming", due_ms))
+    return context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms))
+
+
+def day_to_restore(tables: Tables, user_id: str, today: int) -> int:
+    """Return the administrator's last day that holds again if the list that ended the membership was wrong, or 0.
+
+    Once the desks are freed, a return begins a new membership.
+    """
+    departure = tables.departures.by_user.get(user_id)
+    if departure is None or departure.stage != "desks-held" or departure.replaced_day < today:
+        return 0
+    return departure.replaced_day
+
+
 def clear(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
     """Delete a user's last day, which stops its timer."""
     tables.departures.drop(user_id)
@@ -59,7 +79,12 @@ def clear(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) ->
 
 
 def clear_if_reached(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
-    """Delete the last day of a user who is being unblocked, if that day is today or past."""
+    """Delete the last day of a user who is being unblocked, if it is today or past. The one that it replaced returns."""
     departure = tables.departures.by_user.get(user_id)
-    if departure is not None and (departure.has_ended or departure.last_day <= today(tables, context)):
+    if departure is None:
+        return
+    day = today(tables, context)
+    if restored_day := day_to_restore(tables, user_id, day):
+        put_coming(tables, context, actor_id, user_id, restored_day, by_list=False)
+    elif departure.has_ended or departure.last_day <= day:
         clear(tables, context, actor_id, user_id)

@@ -20,6 +20,7 @@ class Departure(Record, frozen=True):
     - `due_ms`: when the stage ends; 0 if no timer runs.
     - `paused_ms`: what is left of DESKS_HELD_MS while a row about the user waits for an answer.
     - `unchecked`: how many of the user's bookings, counted from the oldest, the freeing has yet to examine.
+    - `replaced_day`: the later last day that an administrator had set before a list ended the membership.
     """
 
     user_id: str
@@ -29,6 +30,7 @@ class Departure(Record, frozen=True):
     due_ms: int
     paused_ms: int = 0
     unchecked: int = 0
+    replaced_day: int = 0
 
     @property
     def has_ended(self) -> bool:

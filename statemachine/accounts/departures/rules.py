@@ -5,8 +5,9 @@ it. When the day ends, the account is blocked. A list that says that somebody ha
 makes today the last day.
 
 The leaver's desks are held for DESKS_HELD_MS after either block, because an outdated list can name the wrong
-people, and are then freed (`desks.py`). Unblocking clears the last day, and so stops the timer. The timer
-pauses while a row of a staff list about the leaver waits for an answer.
+people, and are then freed (`desks.py`). Unblocking clears the last day, and so stops the timer. A later
+day that an administrator had set then holds again. The timer pauses while a row of a staff list about the
+leaver waits for an answer.
 """
 
 from __future__ import annotations
@@ -64,10 +65,8 @@ def _move(
 ) -> None:
     """Store or clear a last day that has not ended, and retry what the earlier one prevented."""
     if last_day:
-        due_ms = max(dates.end_ms(tables, context, last_day), context.now_ms)
-        position = context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms))
+        position = dates.put_coming(tables, context, actor_id, user_id, last_day, by_list=by_list)
         audit.record(tables, context.index, position, actor_id, "last-day-set", user_id)
-        tables.departures.put(Departure(user_id, last_day, by_list, "coming", due_ms))
     else:
         audit.record(tables, context.index, len(context.events), actor_id, "last-day-cleared", user_id)
         dates.clear(tables, context, actor_id, user_id)
@@ -93,14 +92,16 @@ def follow_list(tables: Tables, context: ApplyContext, actor_id: str, user_id: s
     """Apply a list's word to a user whom the same row has already blocked or unblocked."""
     if not is_changed_by(tables, user_id, leaving):
         return
-    if not leaving.has_ended:
-        _move(tables, context, actor_id, user_id, leaving.last_day, by_list=True)
-        return
     today = dates.today(tables, context)
+    if not leaving.has_ended:
+        restored_day = dates.day_to_restore(tables, user_id, today)
+        _move(tables, context, actor_id, user_id, restored_day or leaving.last_day, by_list=not restored_day)
+        return
     departure = tables.departures.by_user.get(user_id)
     if departure is None or departure.last_day > today:
         context.record(LastDaySet(user_id, today, actor_id, context.now_ms))
-        departure = Departure(user_id, today, by_list=True, stage="coming", due_ms=0)
+        replaced_day = 0 if departure is None or departure.by_list else departure.last_day
+        departure = Departure(user_id, today, True, "coming", due_ms=0, replaced_day=replaced_day)
     _hold_desks(tables, context, departure)
 
 

@@ -207,6 +207,27 @@ async def test_list_that_names_a_leaver_ends_the_membership_today_and_only_once(
     assert await standing(office) == (False, None)
 
 
+@pytest.mark.parametrize("ending", ["list", "unblock", "list while blocked by hand"])
+async def test_wrong_list_does_not_lose_the_date_that_an_administrator_set(office, ending):
+    stays_blocked = ending == "list while blocked by hand"
+    await office.send_list(adopt=True)
+    await office.set_last_day(9)
+    if stays_blocked:
+        await office.act("block")
+    await office.send_list(None, sync=True, adopt=True)
+    await office.go_to(2, 12)
+    if ending == "unblock":
+        await office.act("unblock")
+    else:
+        view = await office.send_list(sync=True, adopt=True, dry=True)
+        assert office.day(9) in [row["values"].get("last_day") for row in view["preview"]]
+        await office.send_list(sync=True, adopt=True)
+    assert await standing(office) == (stays_blocked, office.day(9))
+    await office.go_to(10, 12)
+    await office.send_list(sync=True, adopt=True)
+    assert await standing(office) == (True, office.day(9))
+
+
 async def test_correct_list_after_a_wrong_one_brings_the_future_date_back(office):
     for row in ({"leaves": 9}, {"status": None}, {"leaves": 9}):
         await office.send_list(**row, sync=True, adopt=True)
