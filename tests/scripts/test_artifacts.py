@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -17,7 +18,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.transport.certificates import Certificates
 from scripts.tools.release import artifacts
 from scripts.tools.release.__main__ import main as release
-from scripts.tools.release.debian import DEPLOY, run
+from scripts.tools.release.debian import DEPLOY, remove_scripts, run
 from scripts.tools.servers.installed import program
 
 MANIFESTS = DEPLOY / "kubernetes/deskraft.yml"
@@ -85,3 +86,12 @@ def test_release_files_are_signed(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     Path("CHECKSUMS").write_text("changed")
     with pytest.raises(subprocess.CalledProcessError):
         run(minisign, "-V", "-p", public, "-m", "CHECKSUMS")
+
+
+def test_package_keeps_only_the_interpreter_among_its_scripts(tmp_path):
+    (tmp_path / "python").symlink_to(sys.executable)
+    (tmp_path / "vba_extract.py").touch()
+    (tmp_path / "__pycache__").mkdir()
+    (tmp_path / "__pycache__/vba_extract.cpython-311.pyc").touch()
+    remove_scripts(tmp_path)
+    assert [path.name for path in tmp_path.iterdir()] == ["python"]

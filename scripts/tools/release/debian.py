@@ -64,6 +64,15 @@ def build(wheel: Path, folder: Path, *, fast: bool = False) -> Path:
     return package
 
 
+def remove_scripts(folder: Path) -> None:
+    """Delete the installed scripts and their bytecode, because they contain the build directory's path."""
+    for path in folder.iterdir():
+        if path.name == "__pycache__":
+            shutil.rmtree(path)
+        elif not path.is_symlink():
+            path.unlink()
+
+
 def _environment(folder: Path, python: Path, wheel: Path) -> None:
     """Create a virtual environment with the wheel in `folder`, prepared to run from /opt/deskraft."""
     run(python, "-m", "venv", "--without-pip", folder)
@@ -72,10 +81,7 @@ def _environment(folder: Path, python: Path, wheel: Path) -> None:
         run(*pip, "install", "--require-hashes", "--no-build-isolation", "--requirement", REQUIREMENTS / name)
     run(*pip, "install", "--no-deps", "--no-index", wheel)
     run(*pip, "uninstall", "--yes", "pip", "setuptools")
-    # Delete the generated scripts, because they contain the build directory's path.
-    for script in (folder / "bin").iterdir():
-        if not script.is_symlink():
-            script.unlink()
+    remove_scripts(folder / "bin")
     command = folder / "bin/deskraft"
     command.write_text(
         "#!/opt/deskraft/bin/python -IB\nfrom deskraft.console import main\nmain()\n", encoding="utf-8"
