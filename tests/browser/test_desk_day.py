@@ -24,10 +24,6 @@ IS_ON_TOP = """(node) => {
     const { x, y, width, height } = node.getBoundingClientRect();
     return [y + 2, y + height - 2].every((at) => node.contains(document.elementFromPoint(x + width / 2, at)));
 }"""
-HIDE_CLUSTER_TIME = """{
-    const get = Headers.prototype.get;
-    Headers.prototype.get = function (name) { return name === "Deskraft-Time" ? null : get.call(this, name); };
-}"""
 LOOK = """(bar) => [getComputedStyle(bar).backgroundColor, bar.querySelector("path").getAttribute("d")]"""
 
 
@@ -54,7 +50,6 @@ async def test_states_and_counts_follow_the_clock_without_events(node: Node, ope
     await called(node, await node.admin(), f"{BOOKINGS}/{booking['id']}/checkin", {})
     page = await open_page("about:blank")
     await page.clock.install(time=datetime.fromtimestamp(node.replica.now_ms() / 1000))
-    await page.add_init_script(HIDE_CLUSTER_TIME)  # A response must not set the clock while it runs ahead.
     # Every read returns the same bookings, so only the page's clock can change their states.
     day = await expect_ok(await node.get(f"/api/v1/spaces/hq/day?date={MONDAY}", await node.admin()))
     await page.route("**/day?*", lambda route: route.fulfill(json=day))

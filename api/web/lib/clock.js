@@ -12,6 +12,7 @@ const listeners = { tick: new Set(), minute: new Set(), wake: new Set() };
 let clusterAheadMs = 0;
 const minuteOf = (time) => Math.floor((time + clusterAheadMs - LAG_MS) / MINUTE_MS);
 let last = Date.now();
+let minute = minuteOf(last); // It is stored, because a response may correct the clock between two ticks.
 
 /** Return the cluster's time in epoch milliseconds. Screens use it instead of the device's time, which may be wrong. */
 export const clusterNow = () => Date.now() + clusterAheadMs;
@@ -38,10 +39,12 @@ export const pause = (milliseconds) =>
 
 setInterval(() => {
   const before = last;
+  const minuteBefore = minute;
   last = Date.now();
+  minute = minuteOf(last);
   const due = [
     ...(last - before > WOKEN_MS ? listeners.wake : []),
-    ...(minuteOf(last) === minuteOf(before) ? [] : listeners.minute),
+    ...(minute === minuteBefore ? [] : listeners.minute),
     ...listeners.tick,
   ];
   for (const listener of due) notify(listener);
