@@ -103,7 +103,8 @@ class Membership(BaseClient):
     async def schedule_backups(
         self, schedule: BackupSchedule | Mapping[str, object] | None, *, key: str | None = None
     ) -> Settings:
-        """Set the backup schedule; None turns scheduled backups off. Raises Refused: "not-yet" during an upgrade.
+        """Set the backup schedule; None turns scheduled backups off. Raises Refused: "not-yet" during an
+        upgrade.
 
         A mapping may omit `keep`, so that no fewer backups are kept than before.
         """

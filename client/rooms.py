@@ -136,7 +136,10 @@ class Rooms:
         language: str = "en",
         key: str | None = None,
     ) -> Booking:
-        """Add and remove attendees of a meeting; everybody else stays. Raises Refused as `set_attendees` does."""
+        """Add and remove attendees of a meeting; everybody else stays.
+
+        Raises Refused as `set_attendees` does.
+        """
         body = {"add_attendees": list(add), "remove_attendees": list(remove), "language": language}
         return await self._client.send("PATCH", _attendees_path(booking_id), body, Booking, key=key)
 
@@ -153,7 +156,8 @@ class Rooms:
         key: str | None = None,
     ) -> Series:
         """Set the title or the attendees on all remaining dates of a recurring meeting; None leaves that value unchanged.
-        `add` and `remove` change each date's own list, and `attendees` replaces every list. Raises Refused as `set_attendees` does.
+        `add` and `remove` change each date's own list, and `attendees` replaces every list. Raises Refused as
+        `set_attendees` does.
         """
         fields = {
             "subject": subject,

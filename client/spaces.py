@@ -67,8 +67,8 @@ class Browsing(BaseClient):
         user_id: str | None = None,
     ) -> Availability:
         """Return the state of each seat's slots on a local date; the caller's own slots are "mine". `attributes` and `fields`,
-        such as "standing" or "screen>=27", select the seats that have all of them. With `user_id`, staff and deputies
-        get that user's slots, zones and limits.
+        such as "standing" or "screen>=27", select the seats that have all of them. With `user_id`, staff and
+        deputies get that user's slots, zones and limits.
         """
         path = f"/api/v1/spaces/{quote(space_id, safe='')}/availability"
         query = {"date": date, "zone": zone, "user_id": user_id, **_having(attributes, fields)}

@@ -172,8 +172,9 @@ class SingleSignOn(BaseClient):
     ) -> None:
         """Approve a single sign-on applicant: create an account with `login`, or link the `existing` account.
 
-        Without `login`, link the preselected account, or the unused imported one that has the applicant's address. With `login`,
-        `existing` is needed if an account was found for the applicant. Raises Refused: "login-taken", "identity-taken".
+        Without `login`, link the preselected account, or the unused imported one that has the applicant's
+        address. With `login`, `existing` is needed if an account was found for the applicant. Raises Refused:
+        "login-taken", "identity-taken".
         """
         body: dict[str, object] = {} if existing is None else {"existing": existing}
         if login is not None:

@@ -27,8 +27,8 @@ def timezone_data() -> str:
 def timezone_release(name: str) -> str:
     """Return the release of the database that has this zone, such as "2026b", or "" if it names none.
 
-    `zoneinfo` takes a zone that its search path lacks from the `tzdata` package. A database that was built from
-    a checkout calls itself "2026b-14-g1a2b3c4" or "unknown".
+    `zoneinfo` takes a zone that its search path lacks from the `tzdata` package. A database that was built
+    from a checkout calls itself "2026b-14-g1a2b3c4" or "unknown".
     """
     folder = next((Path(folder) for folder in zoneinfo.TZPATH if Path(folder, name).is_file()), None)
     release = re.match(r"[0-9]{4}[a-z]{1,8}", _bundled_version() if folder is None else _version_in(folder))
@@ -105,8 +105,8 @@ def knows_timezone(name: str) -> bool:
 def zone_with_offsets(name: str, changes: Sequence[tuple[int, int]]) -> zoneinfo.ZoneInfo:
     """Return a time zone with these pairs of Unix time and UTC offset in seconds.
 
-    The first offset also holds before its time, and the last one for ever. `zoneinfo` reads only files, so this
-    writes one (RFC 8536, version 2).
+    The first offset also holds before its time, and the last one for ever. `zoneinfo` reads only files, so
+    this writes one (RFC 8536, version 2).
     """
     offsets = list(dict.fromkeys(offset for _, offset in changes))
     header = struct.Struct(">5s15x6l")

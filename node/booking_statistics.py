@@ -2,11 +2,13 @@
 
 - A booking counts on the local day on which it starts. Its minutes and its person count on each day that it overlaps.
 - A booking that was cancelled after its start counts for the time that it ran.
-- A stay that staff moved to another seat counts as one booking or one no-show, on its first seat. Each seat gets its own minutes.
+- A stay that staff moved to another seat counts as one booking or one no-show, on its first seat. Each seat
+  gets its own minutes.
 - Each minute of a seat counts once: a walk-in is not credited with the part of the slot that the previous user occupied.
 - Bookings cancelled unused are counted separately, and so are no-shows (bookings released for lack of a check-in).
 - Bookings that staff has not approved are not counted.
-- A booking counts only outside lost time, and with the kind and zone that its seat then had (`node.space_past`).
+- A booking counts only outside lost time, and with the kind and zone that its seat then had
+  (`node.space_past`).
 - Reports use the current groups and group members, also for past bookings.
 - A user counts once in each row; a guest counts once for each booking.
 - An anonymised booking (retention period over, account or guest erased) keeps its count and hours but has no person, so its row

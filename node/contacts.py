@@ -29,10 +29,16 @@ def is_listed(state: State, user_id: str) -> bool:
 
 
 class Contacts:
-    """The people whom one reader knows. Use an instance for one response, because it caches what it has read."""
+    """The people whom one reader knows.
+
+    Use an instance for one response, because it caches what it has read.
+    """
 
     def __init__(self, state: State, reader_id: str, *, has_role: bool = True) -> None:
-        """The reader id "" stands for an administrator. `has_role` is False for a token with only a member's rights."""
+        """The reader id "" stands for an administrator.
+
+        `has_role` is False for a token with only a member's rights.
+        """
         self._state = state
         self._reader_id = reader_id
         status = state.accounts.statuses.get(reader_id)
@@ -41,13 +47,13 @@ class Contacts:
         self._of_organisers: dict[str, Contacts] = {}
 
     def knows(self, user_id: str) -> bool:
-        """Return whether the user is the reader's contact, or was introduced by the organiser of a meeting."""
+        """Return whether the user is the reader's contact, or was introduced by a meeting's organiser."""
         return self._knows_directly(user_id) or any(
             self._of(organiser_id)._knows_directly(user_id) for organiser_id in self._met.get(user_id, ())
         )
 
     def name_in_meeting(self, user: User, organiser_id: str) -> str:
-        """Return an attendee's full name if the reader or the organiser knows the attendee, and otherwise the login."""
+        """Return an attendee's full name if the reader or the organiser knows them, or else the login."""
         is_known = self._knows_directly(user.id) or self._of(organiser_id)._knows_directly(user.id)
         return (user.display_name if is_known else "") or user.login
 

@@ -1,4 +1,4 @@
-"""Lets the reports show a leaver's desks as they will be once they are freed, so that freeing them changes no figure."""
+"""Shows a leaver's desks to the reports as already freed, so that freeing them changes no figure."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ def counted_booking(state: State, booking: Booking) -> Booking:
 
 
 def live_bookings_of_leavers(state: State) -> Iterator[Booking]:
-    """Yield the live bookings of the leavers whose desks are held. The state may change during the iteration."""
+    """Yield the live bookings of the leavers whose desks are held.
+
+    The state may change during the iteration.
+    """
     for user_id in list(state.departures.holding):
         bookings = map(state.bookings.by_id.get, tuple(state.bookings.by_user.get(user_id, ())))
         yield from (booking for booking in bookings if booking is not None and booking.status in LIVE)
@@ -55,7 +58,10 @@ def counted_desk(state: State, desk: Assignment) -> Assignment:
 
 
 def fixed_cells(state: State, space_id: str, seat_id: str, period: Period) -> int:
-    """Return the bitmap of the cells in which a seat counts as a fixed desk. Bit 0 is the period's first cell."""
+    """Return the bitmap of the cells in which a seat counts as a fixed desk.
+
+    Bit 0 is the period's first cell.
+    """
     bits = 0
     for desk in state.assignments.reaching(space_id, seat_id, period.start_cell):
         bits |= period.held_by(counted_desk(state, desk))

@@ -1,10 +1,10 @@
 """A space's opening times and seats as they were during a report's dates. All reports read them from here.
 
-*Lost* time is time in which the space was closed, or the seat was retired or out of service. A booking that was kept through
-such a change counts only for the rest of its time.
+*Lost* time is time in which the space was closed, or the seat was retired or out of service. A booking that
+was kept through such a change counts only for the rest of its time.
 
-The oldest stored settings also stand for the time before them. Their weekly hours and retirements may have come later, so
-they make no time of that period lost. Special days and outages have dates, so they do.
+The oldest stored settings also stand for the time before them. Their weekly hours and retirements may have
+come later, so they make no time of that period lost. Special days and outages have dates, so they do.
 """
 
 from __future__ import annotations
@@ -38,7 +38,10 @@ _NO_SEAT = SeatState(retired=False, is_room=False, zone="", outages=())
 
 
 class SeatPeriod(NamedTuple):
-    """A time in which a seat did not change. While the seat does not exist, `state` is that of its later life."""
+    """A time in which a seat did not change.
+
+    While the seat does not exist, `state` is that of its later life.
+    """
 
     start_cell: int
     end_cell: int
@@ -49,7 +52,10 @@ class SeatPeriod(NamedTuple):
 def periods_within(
     earlier: Iterable[tuple[int, Value]], current: Value, cells: Range
 ) -> Iterator[tuple[int, int, Value]]:
-    """Yield the start, end and value of each setting within `cells`. `earlier` has the ends of the replaced settings, in order."""
+    """Yield the start, end and value of each setting within `cells`.
+
+    `earlier` has the ends of the replaced settings, in order.
+    """
     start, end = cells
     for until, value in (*earlier, (MAX_CELL, current)):
         if start < min(until, end):
@@ -67,7 +73,10 @@ def space_on(state: State, space: Space, day: date) -> Space:
 
 
 class SpacePast:
-    """The settings of one space within a range of cells. In its bitmaps, bit 0 is the first cell of the range."""
+    """The settings of one space within a range of cells.
+
+    In its bitmaps, bit 0 is the first cell of the range.
+    """
 
     def __init__(self, state: State, space: Space, cells: Range) -> None:
         self._state = state
@@ -168,7 +177,10 @@ class SpacePast:
         return bits
 
     def without_lost_time(self, batch: Batch) -> Batch:
-        """Return the batch with each confirmed booking reduced to its parts that were not lost. The result may be empty."""
+        """Return the batch with each confirmed booking reduced to its parts that were not lost.
+
+        The result may be empty.
+        """
         if batch.status != "confirmed":
             return batch
         # Most bookings share their times, and most batches have no lost time.

@@ -1,10 +1,10 @@
 """The time zones with which this process resolves local times.
 
-A zone's UTC offsets come from the log (`statemachine/spaces/time_zones`), so all nodes agree on "10:00" whatever
-data their hosts have. Only a zone that the log lacks comes from this node's time zone database.
+A zone's UTC offsets come from the log (`statemachine/spaces/time_zones`), so all nodes agree on "10:00"
+whatever data their hosts have. Only a zone that the log lacks comes from this node's time zone database.
 
-The result of `zone_of` changes when newer data enters the log. So a cache must be keyed by the zone object, never
-by the zone's name.
+The result of `zone_of` changes when newer data enters the log. So a cache must be keyed by the zone object,
+never by the zone's name.
 """
 
 from __future__ import annotations
@@ -110,7 +110,7 @@ def own_zone(name: str) -> ZoneInfo:
 
 
 def own_offsets(name: str) -> Offsets:
-    """Return a zone's UTC offsets from this node's time zone database, or () if the database lacks the zone."""
+    """Return a zone's UTC offsets from this node's time zone database, or () if that lacks the zone."""
     try:
         return offsets_of(own_zone(name))
     except UnknownZoneError:

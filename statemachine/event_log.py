@@ -12,8 +12,8 @@ An event's **position** is (index, position): the log entry, and the event withi
 bytes, so nothing is encoded while an entry is applied. Logins and session ids are stripped from stored events. When an account
 is erased, its id is removed from all earlier events (`purge`); the events keep their positions but no longer identify the user.
 
-Each event is linked to the previous event of its recipient (`recipient_of`), so a user's inbox is read without walking other
-users' events. The links are derived, and snapshots do not hold them.
+Each event is linked to the previous event of its recipient (`recipient_of`), so a user's inbox is read
+without walking other users' events. The links are derived, and snapshots do not hold them.
 
 Erasure takes constant time: it is only recorded, and is applied to each event when the event is read or written to a snapshot.
 """
@@ -176,7 +176,10 @@ class EventLog:
         return self._rows.slice(max(0, end - limit), min(end, limit))
 
     def of_recipient(self, user_id: str) -> Iterator[LoggedEvent]:
-        """Yield the events whose recipient is the user, newest first. Entries may be applied between two items."""
+        """Yield the events whose recipient is the user, newest first.
+
+        Entries may be applied between two items.
+        """
         number = self._newest.get(user_id, -1)
         while (at := number - self._evicted) >= 0:
             number = self._previous[at]

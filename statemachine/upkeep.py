@@ -76,7 +76,7 @@ def _has_expired_rows(tables: Tables) -> bool:
 
 
 def after_commands(tables: Tables, context: ApplyContext) -> None:
-    """Advance the sinks' cursors past the events that this entry's events will evict from the feed, and store earlier settings."""
+    """Advance the sinks' cursors past the events that this entry will evict, and store earlier settings."""
     if context.events and tables.steps.upkeep(FEED_OVERFLOW):
         sinks.make_room(tables, context.events, context.index)
     replaced = tables.past.replaced

@@ -156,7 +156,8 @@ async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Respo
     """Replaces the caller's deputies. Each is named by a whole login, email address or full name.
 
     Except by login while registration is open, the caller can add only users who are already visible to them: users in the directory, and
-    the contacts that `GET /api/v1/invitees` finds. Any other login gets the same response as an unknown login.
+    the contacts that `GET /api/v1/invitees` finds. Any other login gets the same response as an unknown
+    login.
     """
     try:
         return await _name_people(context, body, SetDeputies)

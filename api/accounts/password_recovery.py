@@ -72,7 +72,8 @@ async def request_reset(context: RequestContext, body: AskResetBody) -> web.Resp
     """Returns 202 for any login. If the account has a confirmed email address, or was imported with an address and never used,
     a reset link is mailed there, at most five times a day. The link works once, within 30 minutes.
 
-    An address that is paused or in doubt, or that a staff list has only just given, gets an email that says what to do, and no link.
+    An address that is paused or in doubt, or that a staff list has only just given, gets an email that says
+    what to do, and no link.
     """
     services = context.services
     state = await context.read_state()
@@ -137,7 +138,10 @@ def _addressee(state: State, name: str, now_ms: int) -> tuple[str, Advice | None
     example={"code": _EXAMPLE_CODE},
 )
 async def check(context: RequestContext, body: ResetCodeBody) -> web.Response:
-    """Refuses a link that is unknown, used or expired, so that nobody chooses a password in vain. It changes nothing."""
+    """Refuses a link that is unknown, used or expired, so that nobody chooses a password in vain.
+
+    It changes nothing.
+    """
     state = await context.read_state()
     code = body.code.strip()
     pending = state.accounts.resets_by_hash.get(hash_of(code))

@@ -34,7 +34,8 @@ ROUTES = Routes()
     example={"policies": [{"space_id": "hq", "policy": {"weekly_minutes": 2400}}]},
 )
 async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
-    """A limit that the user does not set comes from the user's groups, or else from the space. Existing bookings are kept.
+    """A limit that the user does not set comes from the user's groups, or else from the space. Existing
+    bookings are kept.
 
     The response has `warnings` if the user can no longer spend passes that they hold.
     """

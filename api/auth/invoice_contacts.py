@@ -10,9 +10,11 @@ from deskraft.statemachine.state import State
 
 
 def contact_of(state: State, reader: Identity, user_id: str) -> tuple[str, str]:
-    """Return the employee id and the address that an administrator may see. A token needs the scope `admin:people`.
+    """Return the employee id and the address that an administrator may see. A token needs the scope
+    `admin:people`.
 
-    If a staff list has replaced the address, the list's is returned, because the old mailbox may be somebody else's.
+    If a staff list has replaced the address, the list's is returned, because the old mailbox may be somebody
+    else's.
     """
     if reader.scopes and not covers(reader.scopes, "admin:people"):
         return "", ""

@@ -27,7 +27,8 @@ FIRST_RECORD_MS = 2_000
 
 
 async def shifted_spaces(state: State, now_ms: int) -> list[ShiftedSpaceView]:
-    """Return the spaces with coming bookings whose local time differs from the booked time, and is not moving.
+    """Return the spaces with coming bookings whose local time differs from the booked time, and is not
+    moving.
 
     The log records time zone data only from rules version 3. Bookings older than the first record are
     compared with the operating system's time zone database.
@@ -58,7 +59,7 @@ class _Editions(NamedTuple):
     first_record_ms: int
 
     def unrecorded_ms(self, booking: Booking) -> int:
-        """Return when the booking was made, if that precedes the records and the system database shifts it, or 0."""
+        """Return when the booking was made, if that precedes the records and system data shifts it, or 0."""
         if offset_at(self.system, booking.start_cell) == offset_at(self.current, booking.start_cell):
             return 0
         at_ms = placing_step(self.state, booking, booking.start_cell).at_ms

@@ -1,8 +1,8 @@
 """Local time: the bookable slots of a local day, and conversions between cells (five-minute units of UTC), dates and instants.
 
-The state machine has no time zone database, because members with different versions of it would diverge. So the zone
-(`node/time_zones.py`) is resolved here, and the command carries the result as a `DayGrid` of UTC cells, with the revision of the rules that it
-was computed from.
+The state machine has no time zone database, because members with different versions of it would diverge. So
+the zone (`node/time_zones.py`) is resolved here, and the command carries the result as a `DayGrid` of UTC
+cells, with the revision of the rules that it was computed from.
 
 How a day's slots are computed:
 
@@ -42,8 +42,8 @@ MAX_REMEMBERED_GRIDS = 64  # Cached day grids per space.
 _DAY = timedelta(days=1)
 _FIRST_SECOND = datetime(FIRST_YEAR, 1, 1, tzinfo=UTC).timestamp()
 _END_SECOND = datetime(LAST_YEAR + 1, 1, 1, tzinfo=UTC).timestamp()
-# Cache by space id: the space and rules that the grids were computed from, and the grids by zone, first and last day. Records are
-# immutable, so a changed record is a different object.
+# Cache by space id: the space and rules that the grids were computed from, and the grids by zone, first and
+# last day. Records are immutable, so a changed record is a different object.
 _grids: dict[str, tuple[Space, SpaceRules | None, dict[tuple[tzinfo, date, date], DayGrid]]] = {}
 
 

@@ -159,7 +159,10 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
 def _check_bookings(
     state: State, row: Row, new: NewAssignment, checked_seats: set[tuple[str, str]], now_ms: int
 ) -> None:
-    """Raise `LineError` with the first booking in the way. To bound the work, only a seat's first row is checked here."""
+    """Raise `LineError` with the first booking in the way.
+
+    To bound the work, only a seat's first row is checked here.
+    """
     if (new.space_id, new.seat_id) in checked_seats:
         return
     checked_seats.add((new.space_id, new.seat_id))

@@ -1,4 +1,4 @@
-"""A row that has only an address cannot show that the mailbox is still a leaver's, so it unblocks nobody without an answer."""
+"""Unblock nobody by an address alone without an answer: the mailbox may have a new owner."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ _LOGINS_NAMED = 20
 
 
 class BareReturners:
-    """The leavers whom such rows of one file would unblock. Call `note` for every row before asking about any."""
+    """The leavers whom such rows of one file would unblock.
+
+    Call `note` for every row before asking about any.
+    """
 
     def __init__(self, state: State, options: StaffOptions) -> None:
         self._state = state
@@ -38,7 +41,10 @@ class BareReturners:
             self._digest ^= crc32(f"{user.id} {blocked_at_ms}".encode())
 
     def question(self, row: Row, user: User | None, has_left: bool | None) -> LineError | None:
-        """Return the file's one question if this row needs it. Its name fits only these people and their present blocks."""
+        """Return the file's one question if this row needs it.
+
+        Its name fits only these people and their present blocks.
+        """
         if user is None or has_left or user.id not in self._logins or user.id in self._identified_ids:
             return None
         logins = shortened(", ".join(islice(self._logins.values(), _LOGINS_NAMED)))

@@ -1,4 +1,7 @@
-"""Converts rows of closed days and special hours into a change of a space's rules. Rows apply in their order."""
+"""Converts rows of closed days and special hours into a change of a space's rules.
+
+Rows apply in their order.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """With `hold`, a doubtful row of a staff list waits. The accounts that it may mean stay untouched, and the other rows apply.
 
 The file is not kept: the next import reads the row again. The state only records which rows wait and whose addresses are in
-doubt (`statemachine/imports/held_rows.py`). A doubt belongs to its row, and ends when that row no longer waits.
+doubt (`statemachine/imports/held_rows.py`). A doubt belongs to its row, and ends when that row no longer
+waits.
 """
 
 from __future__ import annotations
@@ -71,7 +72,8 @@ class Holding:
         is_matched: bool,
         is_contested: bool = False,
     ) -> None:
-        """Hold a row and its possible accounts. Without a `ledger`, the row refuses the file, and only its doubt is noted.
+        """Hold a row and its possible accounts. Without a `ledger`, the row refuses the file, and only its
+        doubt is noted.
 
         `is_matched` means that the row's account is known, and `is_contested` that a row with another name matches it too.
         """
@@ -126,7 +128,8 @@ class Holding:
     def hold_address(self, person: Person, succeeded_ids: set[str], people: dict[str, Person]) -> None:
         """Record that a row applies without its address, so that the administrators and the person hear of it.
 
-        The address is paused in an account whose own row does not have it. If two rows have it, it is in doubt.
+        The address is paused in an account whose own row does not have it. If two rows have it, it is in
+        doubt.
         """
         state = self._state
         owner_ids = self._owners([person.address]) - {person.user_id}

@@ -24,10 +24,11 @@ class LastDays:
         self.fixed_desks = 0
 
     def ending(self, user_id: str) -> Leaving | None:
-        """Return what ends the membership of a person who has left or is missing, or None if nothing is left to end.
+        """Return what ends the membership of a person who has left or is missing, or None if nothing is left
+        to end.
 
-        An account that an earlier list has blocked, and that holds no desk, gets no last day. A list may name thousands
-        who left before last days were stored, and would be refused for changing too many accounts.
+        An account that an earlier list has blocked, and that holds no desk, gets no last day. A list may name
+        thousands who left before last days were stored, and would be refused for changing too many accounts.
         """
         state = self._state
         if not self.are_stored or user_id not in state.accounts.users:
@@ -59,7 +60,7 @@ class LastDays:
         return Leaving() if is_back else None, listed
 
     def count(self, planned: NewPerson) -> int:
-        """Count the desks after the last day that a row changes, and return that day, or 0 if it is cleared."""
+        """Count the desks after a row's changed last day, and return that day, or 0 if it is cleared."""
         assert planned.leaving is not None, "only `leaving` changes a last day"
         last_day = dates.day_to_restore(self._state, planned.user_id, self._today) or planned.leaving.last_day
         if planned.leaving.has_ended:

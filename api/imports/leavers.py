@@ -1,6 +1,8 @@
-"""Decides from a staff list's status and leaving date columns whether a person has left, and recognises the rows that are not staff.
+"""Decides from a staff list's status and leaving date columns whether a person has left, and recognises the
+rows that are not staff.
 
-A status such as "suspended" only blocks the account; "left" also ends the membership. An unknown status is asked about.
+A status such as "suspended" only blocks the account; "left" also ends the membership. An unknown status is
+asked about.
 """
 
 from __future__ import annotations
@@ -43,7 +45,7 @@ class Standing(NamedTuple):
 
 
 def outsider_kind(row: Row) -> str:
-    """Return "guest" or "system" if the export marks the row as an outside guest or a system account, else an empty string."""
+    """Return "guest" or "system" if the export marks the row as a guest or a system account, or else ""."""
     if any("#EXT#" in row.get(name).upper() for name in ("principal_name", "login", "email")):
         return "guest"
     is_trust_account = (_control_bits(row, "account_control") or 0) & _TRUST_ACCOUNTS

@@ -12,7 +12,7 @@ from deskraft.statemachine.state import State
 
 
 class PausedEmails:
-    """Collects the `user_ids` of leavers, of returners, and of people whose address is replaced or put in doubt."""
+    """Collects the `user_ids` of leavers, returners, and people whose address is replaced or in doubt."""
 
     def __init__(self, state: State) -> None:
         self._state = state

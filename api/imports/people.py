@@ -4,8 +4,8 @@ The functions are named after the rules in `docs/integrating/import-rules.md`.
 
 1. **Match** each row with its account, by proof or by an answer (`matching.py`).
 2. **Decide** what the row is: a person, somebody who is not staff, or a doubt. That is this module. A doubt refuses the file or,
-   with `hold`, waits (`held_rows.py`). A row that would reopen a leaver's account under another name, or by its
-   address alone (`bare_returners.py`), always waits.
+   with `hold`, waits (`held_rows.py`). A row that would reopen a leaver's account under another name, or by
+   its address alone (`bare_returners.py`), always waits.
 3. **Apply** the people's cells to their accounts, and block the missing people (`person_changes.py`).
 
 An import never grants the administrator or staff role.
@@ -225,7 +225,7 @@ class StaffList:
         ledger.settled.append(RowView(row.line, UNCHANGED, values, reason="repeated"))
 
     def _hold_doubtful_rows(self, ledger: Ledger | None, errors: list[LineView], rows: Sequence[Row]) -> None:
-        """Hold the rows that these errors are about, and take the errors out of the ledger, if there is one."""
+        """Hold the rows that have these errors, and take the errors out of the ledger, if there is one."""
         by_line = {row.line: row for row in rows}
         for error in errors:
             row = by_line[error.line]

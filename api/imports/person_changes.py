@@ -295,7 +295,7 @@ class Changes:
     def _keeps_returner_blocked(
         self, ledger: Ledger, row: Row, person: Person, status: AccountStatus
     ) -> bool:
-        """Return whether a list's block stays: for the maker of the caller's token, or if old rules would restore a role."""
+        """Return whether a list's block stays: for the token's maker, or if old rules would restore roles."""
         regains_role = not self._is_version_6 and person.user_id in self._state.accounts.administrators
         if not (regains_role or person.user_id == self._options.maker_id):
             return False

@@ -132,7 +132,10 @@ def _of_space(
 def _confirm_ended_desks(
     state: State, space: Space, seats: dict[str, tuple[Row, SeatDetails]], ledger: Ledger
 ) -> tuple[str, ...]:
-    """Ask before a desk that is somebody's fixed desk becomes a room. Return the ids that the command must name."""
+    """Ask before a desk that is somebody's fixed desk becomes a room.
+
+    Return the ids that the command must name.
+    """
     desks = ended_by(state, space.id, [seat for _, seat in seats.values()])
     for desk in desks:
         row, seat = seats[desk.seat_id]
@@ -147,7 +150,10 @@ def _confirm_ended_desks(
 def _confirm_zone_moves(
     state: State, space: Space, seats: dict[str, tuple[Row, SeatDetails]], ledger: Ledger
 ) -> ZoneRenaming | None:
-    """Ask before seats get other rules by changing their zone. Return the rules that follow a new zone name."""
+    """Ask before seats get other rules by changing their zone.
+
+    Return the rules that follow a new zone name.
+    """
     rows = {seat.label: row for row, seat in seats.values()}
     try:
         # An import is one command, which can carry rules only from version 11 on.
@@ -255,8 +261,8 @@ def _made_earlier(name: str, labelled: str | None) -> str | None:
 def _details(
     state: State, row: Row, before: SeatDetails, spellings: dict[str, Spellings], ledger: Ledger
 ) -> SeatDetails:
-    """Return the seat's details after applying the row. `spellings` has the existing names of zones and floors,
-    so that a stray space or capital letter does not take a seat out of its zone's rules.
+    """Return the seat's details after applying the row. `spellings` has the existing names of zones and
+    floors, so that a stray space or capital letter does not take a seat out of its zone's rules.
     """
     is_new = not before.label
     texts: dict[str, str] = {name: row.get(name) for name in ("zone", "floor") if name in row.cells}

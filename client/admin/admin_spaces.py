@@ -4,9 +4,9 @@
     preview = await premises.set_days("hq", "2026-12-31", reason="New Year", dry_run=True)
     await premises.set_days("hq", "2026-12-31", reason="New Year", agreed=Agreed(preview.token, "cancel"))
 
-A change that affects accepted bookings, ends fixed desks or changes a seat's zone rules raises Refused with code
-"affected-changed", and lists them in `problem.affected`. Pass that list's token in `agreed` to confirm the change; it is applied
-only if the list is still the same.
+A change that affects accepted bookings, ends fixed desks or changes a seat's zone rules raises Refused with
+code "affected-changed", and lists them in `problem.affected`. Pass that list's token in `agreed` to confirm
+the change; it is applied only if the list is still the same.
 """
 
 from __future__ import annotations
@@ -52,7 +52,10 @@ NOTHING_AGREED = Agreed()
 
 
 def policy_body(policy: Override | Policy) -> dict[str, object]:
-    """Convert a group's or user's limits to their request body. A `Policy` sets only its limits that are on."""
+    """Convert a group's or user's limits to their request body.
+
+    A `Policy` sets only its limits that are on.
+    """
     if isinstance(policy, Override):
         return asdict(policy)
     return {name: value or None for name, value in asdict(policy).items()}
@@ -167,10 +170,11 @@ class Premises:
         if_match: str = "",
         key: str | None = None,
     ) -> SpaceChange:
-        """Close a space on the local dates `first` to `last`, or set other `hours` for them. `usual` restores the weekly hours.
+        """Close a space on the local dates `first` to `last`, or set other `hours` for them. `usual` restores
+        the weekly hours.
 
-        Other hours skip the closed days of a range, and `usual` keeps its holidays, unless `open_closed` is set. `holiday` marks
-        the closed dates as holidays.
+        Other hours skip the closed days of a range, and `usual` keeps its holidays, unless `open_closed` is
+        set. `holiday` marks the closed dates as holidays.
         """
         body = _given(first=first, last=last, holiday=holiday or None, open_closed=open_closed or None)
         if hours is not None:

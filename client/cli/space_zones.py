@@ -1,4 +1,4 @@
-"""The time zone in which a command reads typed times: the cluster's, because this machine's data may differ."""
+"""The time zone for typed times: the cluster's, because this machine's data may differ."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ from deskraft.wire.spaces import UtcOffsetView
 def zone_of(space: Space) -> ZoneInfo:
     """Return a space's time zone. Raises `click.UsageError` if neither the cluster nor this machine has data.
 
-    The cluster sends the offsets of a few years, so this machine's data is used as long as it agrees with them.
+    The cluster sends the offsets of a few years, so this machine's data is used as long as it agrees with
+    them.
     """
     periods = space.utc_offsets
     if knows_timezone(space.timezone):

@@ -93,7 +93,10 @@ class NameIndex:
 
 
 class Spellings:
-    """Maps a typed name to the existing name that differs only in case or spacing. An exact match wins, then the later name."""
+    """Maps a typed name to the existing name that differs only in case or spacing.
+
+    An exact match wins, then the later name.
+    """
 
     def __init__(self, names: Sequence[str]) -> None:
         self._exact = set(names)
@@ -101,7 +104,10 @@ class Spellings:
 
     @classmethod
     def of_zones(cls, with_seats: Sequence[str], with_rules: Sequence[str]) -> Spellings:
-        """Return the spellings of a space's zones. A name with seats outranks one without, and then a name with rules."""
+        """Return the spellings of a space's zones.
+
+        A name with seats outranks one without, and then a name with rules.
+        """
         seated = set(with_seats)
         return cls([*with_rules, *with_seats, *(name for name in with_rules if name in seated)])
 

@@ -19,7 +19,8 @@ Amount = int | float
 PaysFor = Literal["own-month", "any-date"]
 AppliesTo = Literal["pack", "month"]
 ValidFrom = Annotated[str | None, Meta(description="For a month of an own-month plan, its first date.")]
-# An amount as people type it. Exactly three decimals, as in 1,000, are refused: the mark could separate thousands.
+# An amount as people type it. Exactly three decimals, as in 1,000, are refused: the mark could separate
+# thousands.
 TYPED_AMOUNT = r"\d{1,9}(?:[.,](?!\d{3}(?!\d))\d{0,20})?|[.,]\d{1,2}"
 
 

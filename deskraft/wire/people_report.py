@@ -30,7 +30,7 @@ class SaleView(Struct, frozen=True):
 
 
 class FlatRateView(Struct, frozen=True):
-    """A space that requires passes, in which a member books without them, with the first and last date within the report's dates."""
+    """A space that requires passes, where a member books without them, with the dates within the report."""
 
     space_id: str
     group: Annotated[

@@ -43,7 +43,10 @@ class PlacedView(Struct, frozen=True):
 
 
 class EndedAssignmentView(Struct, frozen=True):
-    """A fixed desk that a change ends or takes time from. `first` and `until` are its dates before the change."""
+    """A fixed desk that a change ends or takes time from.
+
+    `first` and `until` are its dates before the change.
+    """
 
     id: str
     seat_id: str
@@ -67,8 +70,8 @@ class AffectedView(Struct, frozen=True):
     """The bookings that a change to a space or seat affects, as of log entry `index`: their `count`, a `token` that identifies
     the set, and the first `bookings`.
 
-    `count` includes the fixed desks that the change ends (`assignments`) and the `zone_moves`. It leaves out `fixed_desks`, which
-    only lose time.
+    `count` includes the fixed desks that the change ends (`assignments`) and the `zone_moves`. It leaves out
+    `fixed_desks`, which only lose time.
     """
 
     count: int

@@ -16,8 +16,8 @@ SinkState = Annotated[str, known("active", "paused", "disabled")]
 class SinkView(Struct, frozen=True):
     """A sink: a destination for events. `cursor` is the last processed event, and `behind` counts the events after it.
 
-    `troubled_since` is when the sink became unavailable. `why` is the cause, or else the error of the newest event that waits
-    for a retry. `next_attempt_at` is the time of the next retry. Only a webhook has a `url`.
+    `troubled_since` is when the sink became unavailable. `why` is the cause, or else the error of the newest
+    event that waits for a retry. `next_attempt_at` is the time of the next retry. Only a webhook has a `url`.
     """
 
     id: str

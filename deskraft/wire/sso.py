@@ -112,7 +112,8 @@ class SsoTestView(Struct, frozen=True):
 
 
 class ClaimedAccountView(Struct, frozen=True):
-    """The existing account that has an applicant's email address or, with the status `same-login`, only the login.
+    """The existing account that has an applicant's email address or, with the status `same-login`, only the
+    login.
 
     `unused` means imported and never used: approving without a `login` opens such an account. `left` means blocked or deactivated.
     """
@@ -123,10 +124,11 @@ class ClaimedAccountView(Struct, frozen=True):
 
 
 class ApplicantView(Struct, frozen=True):
-    """A person whose first log-in awaits approval. `login` comes from an unverified claim; `address` is verified by the provider.
+    """A person whose first log-in awaits approval. `login` comes from an unverified claim; `address` is
+    verified by the provider.
 
-    `preselected` is `link` if the `account` is proved to be this member's, and `create` if no account was found. Otherwise it is
-    null, and the administrator must choose.
+    `preselected` is `link` if the `account` is proved to be this member's, and `create` if no account was
+    found. Otherwise it is null, and the administrator must choose.
     """
 
     id: str

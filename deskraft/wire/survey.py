@@ -65,7 +65,8 @@ class Survey:
         self.wrong_clocks = self._named_in(lambda condition: condition.wrong_clocks)
         losses = max((condition.leader_losses for condition in self.conditions.values()), default=0)
         self.leader_losses = losses if losses >= LEADER_LOSSES else 0
-        # The leader's condition decides about the disks. A follower's stands in if the leader's did not arrive.
+        # The leader's condition decides about the disks. A follower's stands in if the leader's did not
+        # arrive.
         sources = [self.newest.node_id, *sorted(self.up)]
         self.condition = next(filter(None, map(self.conditions.get, sources)), None)
         if self.condition:

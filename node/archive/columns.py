@@ -27,7 +27,8 @@ COUNTED = ("confirmed", "cancelled", "released")
 BATCH_ROWS = 4_096  # Aggregating a batch of this size takes about a millisecond.
 HOUR_MS = 3_600_000
 NO_PERSON = 0
-# This bit in `leads` marks a booking that continues a stay. It adds time, but the stay's first part counts as the booking.
+# This bit in `leads` marks a booking that continues a stay. It adds time, but the stay's first part counts as
+# the booking.
 CONTINUES = 1 << 31
 _TYPES = "IIIIq"  # The `array` type codes of a `Batch`'s five columns.
 

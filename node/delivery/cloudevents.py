@@ -404,7 +404,10 @@ def _assignment_affected(event: AssignmentAffected) -> PublicEvent:
 
 
 def _assignment_changed(event: AssignmentChanged) -> PublicEvent:
-    """Map a fixed-desk change to its published event. Other users see only that the seat's availability has changed."""
+    """Map a fixed-desk change to its published event.
+
+    Other users see only that the seat's availability has changed.
+    """
     row = event.assignment
     seat_fields = {"space_id": row.space_id, "seat_id": row.seat_id}
     data = _assignment_data(row) | {"by_user_id": event.by_user_id or None}

@@ -1,4 +1,7 @@
-"""The access rights in a backup, which may have been revoked after it was made. A restore lists them, and ends some."""
+"""The access rights in a backup, which may have been revoked after it was made.
+
+A restore lists them, and ends some.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +90,8 @@ def access_in(state: State) -> RestoredAccess:
 
 
 def announce_ended_feeds(state: State, index: int, now_ms: int) -> None:
-    """Add an event at the restore's log index for each user who has a calendar feed. The bell shows these events.
+    """Add an event at the restore's log index for each user who has a calendar feed. The bell shows these
+    events.
 
     Every release knows this event, so the backup's own release can run the restored cluster.
     """

@@ -1,7 +1,8 @@
-"""The step into rules version 11: pause the addresses that earlier rules left trusted, and turn on the usual topics.
+"""The step into rules version 11: pause the addresses that earlier rules left trusted, and turn on the usual
+topics.
 
-A timer takes the step in parts, each within the work budget. It reads the audit log for returns, and then every user.
-That walk also stores the flat rates that earlier leavers had.
+A timer takes the step in parts, each within the work budget. It reads the audit log for returns, and then
+every user. That walk also stores the flat rates that earlier leavers had.
 """
 
 from __future__ import annotations
@@ -89,7 +90,10 @@ def _review_address(tables: Tables, context: ApplyContext, user_id: str) -> None
 def _end_spare_invitations(
     tables: Tables, context: ApplyContext, settings: Notifications, status: AccountStatus | None
 ) -> None:
-    """End the invitations that a leaver's address was sent before the block. The time of a deactivation is unknown."""
+    """End the invitations that a leaver's address was sent before the block.
+
+    The time of a deactivation is unknown.
+    """
     if not (settings.confirmed or settings.imported):
         return
     left_at_ms = (status and status.blocked_at_ms) or context.now_ms
@@ -101,7 +105,10 @@ def _end_spare_invitations(
 
 
 def _review_return(tables: Tables, context: ApplyContext, user_id: str, at_ms: int, index: int = 0) -> None:
-    """Pause the address of a user who was away at `at_ms`. `index` is the log entry of the return, or 0 if unknown."""
+    """Pause the address of a user who was away at `at_ms`.
+
+    `index` is the log entry of the return, or 0 if unknown.
+    """
     context.work += addresses.PAUSE_WORK
     settings = tables.notifications.settings.get(user_id)
     if settings is None or settings.pause or addresses.has_left(tables, user_id):
@@ -112,7 +119,10 @@ def _review_return(tables: Tables, context: ApplyContext, user_id: str, at_ms: i
 
 
 def _is_confirmed_after(tables: Tables, settings: Notifications, at_ms: int, index: int) -> bool:
-    """Return whether the state shows that the address was confirmed later. No field holds the time of a confirmation."""
+    """Return whether the state shows that the address was confirmed later.
+
+    No field holds the time of a confirmation.
+    """
     if not settings.confirmed or not at_ms:
         return False
     if settings.trusted_from_ms:  # The user entered a code.
@@ -136,7 +146,10 @@ def _index_of(revision: str) -> int:
 
 
 def _turn_on_topics(tables: Tables, context: ApplyContext, settings: Notifications) -> None:
-    """Give the usual topics to a user who never chose any. Earlier events that still await delivery are not mailed."""
+    """Give the usual topics to a user who never chose any.
+
+    Earlier events that still await delivery are not mailed.
+    """
     if not addresses.has_never_chosen(tables, settings):
         return
     mailed_since = f"{context.index - 1}.{_LAST_POSITION}" if settings.confirmed else ""

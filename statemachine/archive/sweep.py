@@ -197,7 +197,10 @@ def _append(tables: Tables, facts: Facts, owner: str, personal: Personal) -> Non
 
 
 def _finish(tables: Tables) -> None:
-    """Finish a sweep and apply the retention periods. Later entries process the rest of a long ledger or of many earlier flat rates."""
+    """Finish a sweep and apply the retention periods.
+
+    Later entries process the rest of a long ledger or of many earlier flat rates.
+    """
     archive, now_ms = tables.archive, tables.now_ms
     cutoffs = {
         rules.space_id: cutoff_cell(now_ms, rules.keep_history_months)

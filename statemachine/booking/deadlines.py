@@ -87,7 +87,8 @@ def _is_late(tables: Tables, booking: Booking, due_ms: int) -> bool:
 def grace_ms_of(tables: Tables, booking: Booking) -> int:
     """Return the grace period that applies to a booking, or 0 if it cannot be released.
 
-    A late promotion keeps its deadline when the space's is removed. Otherwise a user who never saw it would be charged.
+    A late promotion keeps its deadline when the space's is removed. Otherwise a user who never saw it would
+    be charged.
     """
     rule = tables.check_ins.rules.get(booking.space_id)
     if rule is not None and rule.grace_minutes:

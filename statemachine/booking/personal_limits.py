@@ -7,7 +7,8 @@ counts on its start date, so that date's limits must allow it.
 **Held** time consists of live bookings, the approved times of changes that await approval, and the used part of cancelled
 bookings (`bookings/usage.py`). The booking horizon and the minimum notice are measured in elapsed time.
 
-**A stay** that staff moved to another seat (`moves/stays.py`) counts as one booking, on the date on which it began.
+**A stay** that staff moved to another seat (`moves/stays.py`) counts as one booking, on the date on which it
+began.
 
 **Rooms and desks** are counted separately: a request is compared only with the user's bookings of the same kind.
 """
@@ -167,7 +168,7 @@ class Change:
         return date_of(self.want.grid, self.began, self.tables.version >= gates.WHOLE_LOCAL_DATE)
 
     def quotas(self) -> Iterator[tuple[Code, int, Range]]:
-        """Yield each configured quota as its refusal code, its limit in minutes, and the period in which the stay starts."""
+        """Yield each quota that is set: its refusal code, its minutes, and the period of the stay's start."""
         policy, grid = self.policy, self.want.grid
         if self.user_id in NOBODY:  # Guests and erased users have no quotas.
             return
@@ -191,7 +192,8 @@ class Change:
             leaving = tables.bookings.by_id[self.leaving_id]
             own = self._counted(leaving, first, last, leaving.id)
             if own and leaving.id in tables.bookings.continuations:
-                # The request names whole slots, so it includes the time of its first slot that an earlier part holds.
+                # The request names whole slots, so it includes the time of its first slot that an earlier
+                # part holds.
                 own += max(0, leaving.start_cell - self.start)
         others = tables.bookings.booked_cells(user_id, space_id, first, last) - own
         for part in self.continuing:
@@ -225,7 +227,7 @@ class Change:
         return others, own
 
     def _counted(self, place: Booking | Alternative, first: int, last: int, booking_id: str = "") -> int:
-        """Return the number of cells of `place` that count against the quota of a period, as a part of this booking's stay."""
+        """Return how many cells of `place`, as a part of this booking's stay, count in a period's quota."""
         continuation = self.tables.bookings.continuations.get(booking_id)
         began = place.start_cell if continuation is None else continuation.began_cell
         counts = place.space_id == self.want.space_id and first <= began < last

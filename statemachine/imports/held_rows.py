@@ -1,6 +1,7 @@
 """The rules for the rows of a staff list that wait for an administrator's answer.
 
-While a row waits, an address in doubt opens no account (`accounts/addresses.py`). The administrators hear of each doubt once.
+While a row waits, an address in doubt opens no account (`accounts/addresses.py`). The administrators hear of
+each doubt once.
 """
 
 from __future__ import annotations
@@ -66,7 +67,8 @@ def _stop_emails(
 ) -> None:
     """Act on what each row says for the first time. A row that the list repeats does not undo a user's proof.
 
-    `earlier` holds the rows that were stored before, and `in_doubt` the users whose doubt they had not cleared.
+    `earlier` holds the rows that were stored before, and `in_doubt` the users whose doubt they had not
+    cleared.
     """
     doubted_ids: set[str] = set()
     passed_on_ids: set[str] = set()

@@ -66,7 +66,8 @@ class HeldRow(Record, frozen=True):
     - `address`: the address in the row, which may belong to no account yet.
     - `user_ids`: the accounts that the row may mean.
     - `doubted_ids`: the accounts whose mailbox may be somebody else's by now.
-    - `passed_on_ids`: those of `doubted_ids` whose address an applied row gives to somebody else. That pauses it.
+    - `passed_on_ids`: those of `doubted_ids` whose address an applied row gives to somebody else. That pauses
+      it.
     - `is_partial`: the row comes from a list without `sync`, so any list that corrects it ends its doubt.
     """
 

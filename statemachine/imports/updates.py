@@ -116,7 +116,8 @@ def update(tables: Tables, context: ApplyContext, actor_id: str, user: User, per
 def put_address(tables: Tables, context: ApplyContext, user_id: str, person: NewPerson) -> None:
     """Store a row's email address, and revoke the links that were sent to the account's earlier address.
 
-    A confirmed address stays in the account: the new one is mailed a code, and replaces it once the owner confirms it.
+    A confirmed address stays in the account: the new one is mailed a code, and replaces it once the owner
+    confirms it.
     """
     address = person.address
     holder_id = person.address_from

@@ -44,7 +44,7 @@ def _found_account(state: State, claims: Claims) -> ClaimedAccountView | None:
 
 
 def _is_proved_member(state: State, claims: Claims) -> bool:
-    """Return whether the provider and an active member, who is no administrator, have both proved one address."""
+    """Return whether the provider and an active non-administrator have both proved one address."""
     owner = addresses.owner_of(state, claims.address)
     return (
         owner is not None
@@ -58,7 +58,10 @@ def _is_proved_member(state: State, claims: Claims) -> bool:
 def chosen_account(
     state: State, applicant_id: str, login: str | None, existing: bool | None
 ) -> tuple[str, bool]:
-    """Return the login to approve, and whether its account exists. Raises `ApiError` if the administrator must choose."""
+    """Return the login to approve, and whether its account exists.
+
+    Raises `ApiError` if the administrator must choose.
+    """
     applicant = next((entry for entry in state.sso.applicants.values() if entry.id == applicant_id), None)
     view = None if applicant is None else applicant_view(state, applicant)
     account = None if view is None else view.account

@@ -92,7 +92,7 @@ def _planned_units(state: State, user_id: str) -> set[Unit]:
 async def _clashes(
     state: State, desks: list[Assignment], bookings: list[Booking], receiver_id: str, now_ms: int
 ) -> list[ClashView]:
-    """Return the receiver's desks that overlap these fixed desks or bookings, each with its first such date."""
+    """Return the receiver's desks that overlap these fixed desks or bookings, each with its first date."""
     theirs = rules.current_desks(state, receiver_id, now_ms)
     overlaps: list[tuple[_Desk, int]] = []
     async for desk in paced(desks, 1):

@@ -167,8 +167,8 @@ def _one_per_mailbox(
 ) -> list[Invitee]:
     """Replace each guest's address by its account, if the caller may know of the account.
 
-    No such person is listed twice. A guest who is already on the list stays a guest, so that the guest is not sent
-    a cancellation and a second invitation.
+    No such person is listed twice. A guest who is already on the list stays a guest, so that the guest is not
+    sent a cancellation and a second invitation.
     """
     state = context.services.replica.state
     owners = {

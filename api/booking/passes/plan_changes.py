@@ -41,7 +41,8 @@ def _current(state: State, key: AccountKey, now_ms: int) -> PassAccount:
 async def preview_change(
     state: State, reader: User, key: AccountKey, amount: int, now_ms: int
 ) -> PlanChangeView:
-    """Return the bookings that have drawn on a plan's later months, and what a plan of `amount` would not cover of them.
+    """Return the bookings that have drawn on a plan's later months, and what a plan of `amount` would not
+    cover of them.
 
     Bookings that the reader may not see are only counted.
     """

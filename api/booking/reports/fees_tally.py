@@ -1,6 +1,8 @@
-"""Finds the members who may owe a monthly fee without spending a pass: those with a flat rate, and those with a fixed desk.
+"""Finds the members who may owe a monthly fee without spending a pass: those with a flat rate, and those with
+a fixed desk.
 
-A flat rate counts for the local dates at whose end it applied. So one that is taken back on the same day is not invoiced.
+A flat rate counts for the local dates at whose end it applied. So one that is taken back on the same day is
+not invoiced.
 """
 
 from __future__ import annotations
@@ -37,7 +39,10 @@ _OWN_LIMITS = GroupPricing("", passes_required=False)
 
 
 class FeesTally:
-    """The flat rates and fixed desks of some spaces, by user id. `payer_ids` are the users who get a row for them."""
+    """The flat rates and fixed desks of some spaces, by user id.
+
+    `payer_ids` are the users who get a row for them.
+    """
 
     def __init__(self, state: State, spans: Sequence[Span]) -> None:
         self._state = state

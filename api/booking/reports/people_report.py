@@ -63,7 +63,8 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
     """Hours and charges count on the local date that was booked, whenever the booking was made. A no-show has no hours, but
     keeps its charge. Fixed desks have no hours.
 
-    A member with a fixed desk or a flat rate on these dates has a row. A flat rate pauses while its member is blocked.
+    A member with a fixed desk or a flat rate on these dates has a row. A flat rate pauses while its member is
+    blocked.
 
     Sales count for their holder, on the `local_date` of the ledger's file. A group's row has only sales. A report on one of
     several spaces has none.

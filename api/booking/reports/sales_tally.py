@@ -74,7 +74,7 @@ class SalesTally:
 
 
 async def _notes_of_later_plans(lines: list[LedgerLine]) -> dict[int, str]:
-    """Return the notes of the plans that started after they were sold, by the number of their first month's line."""
+    """Return the notes of plans that started after their sale, by the number of their first month's line."""
     of_plans = [line async for line in paced(lines) if line.monthly_amount or line.kind == "plan-stopped"]
     waiting: dict[AccountKey, str] = {}
     notes = {}

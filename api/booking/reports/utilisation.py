@@ -67,9 +67,9 @@ def _parse_space(text: str) -> str:
     other_media_types=TABLE_TYPES,
 )
 async def occupancy(context: RequestContext, _: None) -> web.Response:
-    """`share` is booked time divided by open time. Each moment counts with the opening hours and seats that applied
-    then. A booking that was kept in closed time, or on a seat that was retired or out of service, does not count for that time.
-    Hours are local wall-clock hours.
+    """`share` is booked time divided by open time. Each moment counts with the opening hours and seats that
+    applied then. A booking that was kept in closed time, or on a seat that was retired or out of service,
+    does not count for that time. Hours are local wall-clock hours.
 
     With `by=group`, a user in two groups counts in both, and the empty key stands for users without a group. Seats are read one
     after another, so the report is not a point-in-time snapshot.
@@ -156,7 +156,7 @@ def _chosen(state: State, space_id: str | None, by: str) -> list[Space]:
 
 
 def _existed(state: State, space: Space, last: date, tally: Tally) -> bool:
-    """Return whether a space was created by the end of a date, or imported bookings show that it was in use."""
+    """Return whether a space was created by the end of a date, or has imported bookings by then."""
     created_cell = state.past.created.get(space.id, 0)
     return bool(tally.all.taken_minutes) or created_cell < span_of(space, last, last).end_cell
 

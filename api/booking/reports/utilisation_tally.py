@@ -4,8 +4,9 @@ The counts come from the occupancy bitmaps in the state and the archive. Taken t
 cancelled or released (including completed ones), the time that cancelled bookings ran, and the open time of fixed desks.
 
 A local day is split into wall-clock hours. An hour skipped by a clock change is empty, and a repeated hour has double length.
-*Open* cells are those within the opening hours of their time, for each seat that was then listed and in service. Lost time
-(`node.space_past`) is neither taken nor open. Other taken time counts as open, so utilisation never exceeds 100 %.
+*Open* cells are those within the opening hours of their time, for each seat that was then listed and in
+service. Lost time (`node.space_past`) is neither taken nor open. Other taken time counts as open, so
+utilisation never exceeds 100 %.
 
 The count periodically yields to other requests. Each seat is read atomically, but seats read later may include newer bookings.
 Past days do not change.
@@ -57,7 +58,7 @@ class Count:
 
 
 class Tally:
-    """The utilisation counts of one space: in total, per day, per seat, per zone, and per weekday and hour."""
+    """The utilisation counts of one space: in total, and by day, seat, zone, and weekday and hour."""
 
     def __init__(self, days: int) -> None:
         self.all = Count()

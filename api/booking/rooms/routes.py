@@ -71,7 +71,10 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
     example={"add_attendees": [{"name": "Vera Orlova", "email": "vera@example.org"}]},
 )
 async def edit_attendees(context: RequestContext, body: AttendeeEditBody) -> web.Response:
-    """The changes apply to the list as it is then, so they undo no other change. Withheld emails to guests are tried again."""
+    """The changes apply to the list as it is then, so they undo no other change.
+
+    Withheld emails to guests are tried again.
+    """
     booking_id = path_id(context, "booking_id", "booking-not-found")
     state = await context.read_state()
     booking = managed_booking(state, context.unchecked_user(state), booking_id)
@@ -101,12 +104,12 @@ async def decline(context: RequestContext, body: DeclineBody) -> web.Response:
 async def find_invitees(context: RequestContext, _: None) -> web.Response:
     """Returns at most ten users. With `directory: everyone`, the search covers every user who has not opted out.
 
-    It always covers the caller's contacts: users who share their location with the caller, follow the caller, made the
-    caller their deputy or invited the caller, and the other contacts whom such an organiser invited. A whole email address
-    finds its owner among these users. Staff can find all users.
+    It always covers the caller's contacts: users who share their location with the caller, follow the caller,
+    made the caller their deputy or invited the caller, and the other contacts whom such an organiser invited.
+    A whole email address finds its owner among these users. Staff can find all users.
 
-    While registration is open, which already reveals the logins, an exact login matches any user. The full name is then omitted,
-    also after the caller has invited that user or named them as a deputy.
+    While registration is open, which already reveals the logins, an exact login matches any user. The full
+    name is then omitted, also after the caller has invited that user or named them as a deputy.
     """
     identity = context.identity()
     state = await context.read_state()

@@ -25,7 +25,10 @@ def space_warnings(state: State, rules: SpaceRules, before: SpaceRules) -> Warni
 
 
 def regrouping_warnings(state: State, user: User, groups: tuple[str, ...]) -> Warnings:
-    """Return a warning for each space in which exactly these groups would free the user from passes. The user need not exist yet."""
+    """Return a warning for each space in which exactly these groups would free the user from passes.
+
+    The user need not exist yet.
+    """
     return [
         _exemption(space_id, user=user)
         for space_id, rules in state.spaces.rules.items()

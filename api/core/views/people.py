@@ -49,7 +49,10 @@ def display_name_of(text: str | None) -> str:
 
 
 def person_view(user: User, *, is_known: bool = True) -> PersonView:
-    """Return the view of a user that other users see. A reader to whom the user is not known gets only the login."""
+    """Return the view of a user that other users see.
+
+    A reader to whom the user is not known gets only the login.
+    """
     return PersonView(user.id, user.login, display_name=user.display_name or None if is_known else None)
 
 

@@ -1,4 +1,4 @@
-"""The UTC offsets with which the cluster resolves a space's local times, for pages and commands to use too."""
+"""The UTC offsets with which the cluster resolves a space's local times, for pages and commands."""
 
 from __future__ import annotations
 

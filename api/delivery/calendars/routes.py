@@ -130,8 +130,9 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
     """Returns an RFC 5545 calendar with times in UTC. `UID` is stable, and `SEQUENCE` increases with each change.
 
     A personal feed keeps cancelled bookings for 30 days and past bookings for 90. A space's feed covers yesterday through the
-    next 92 days. It has at most 50,000 events, and a personal feed at most 1,000 bookings. If a limit cuts a feed, an all-day
-    event whose `UID` begins with `limit-` says what is missing. The feeds of a blocked user return 404.
+    next 92 days. It has at most 50,000 events, and a personal feed at most 1,000 bookings. If a limit cuts a
+    feed, an all-day event whose `UID` begins with `limit-` says what is missing. The feeds of a blocked user
+    return 404.
     """
     secret = context.request.match_info["secret"]
     state = await context.read_state()

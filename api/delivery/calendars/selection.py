@@ -1,8 +1,8 @@
 """Selects the bookings and fixed-desk days of a calendar feed, and says where a limit has cut the feed.
 
-A space or seat feed has the live bookings from yesterday to DAYS_AHEAD days ahead. It omits cancelled bookings,
-so that it does not reveal people's history. A user's feed has the newest bookings, and keeps past ones for
-PAST_DAYS. Both have the days of fixed desks from yesterday on.
+A space or seat feed has the live bookings from yesterday to DAYS_AHEAD days ahead. It omits cancelled
+bookings, so that it does not reveal people's history. A user's feed has the newest bookings, and keeps past
+ones for PAST_DAYS. Both have the days of fixed desks from yesterday on.
 """
 
 from __future__ import annotations
@@ -31,7 +31,8 @@ from deskraft.statemachine.state import State
 PAST_DAYS = 90
 CANCELLED_DAYS = 30
 DAYS_AHEAD = 92
-# Events of a space's feed: 200 desks with two or three bookings on every day. The feed marks the days that it lacks.
+# Events of a space's feed: 200 desks with two or three bookings on every day. The feed marks the days that it
+# lacks.
 MAX_SPACE_EVENTS = 50_000
 MAX_EVENTS = 1_000  # Bookings in a user's feed. Above this, it keeps each organiser's newest, and says so.
 MAX_SCANNED = 5_000  # Only this many of the user's newest bookings are considered for the feed.
@@ -42,7 +43,8 @@ SeatDays = Sequence[dict[int, tuple[str, ...]]]
 
 
 class Selection(NamedTuple):
-    """A feed's bookings. If a limit was reached, `missing_days` are the days, counted from 1970, that it lacks.
+    """A feed's bookings. If a limit was reached, `missing_days` are the days, counted from 1970, that it
+    lacks.
 
     `lacks_oldest` means that a user's feed lacks, or may lack, the bookings that were made first.
     """
@@ -116,8 +118,8 @@ async def of_user(replica: Replica, user_id: str, now_ms: int) -> Selection:
 
 
 def _fair_selection(newest_first: list[Booking]) -> list[Booking]:
-    """Select up to MAX_EVENTS bookings by dropping the oldest of the organiser who has the most, so that invitations cannot
-    push out the user's own bookings.
+    """Select up to MAX_EVENTS bookings by dropping the oldest of the organiser who has the most, so that
+    invitations cannot push out the user's own bookings.
     """
     counts: Counter[str] = Counter()
     ranks = []

@@ -110,7 +110,10 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
     ),
 )
 async def request_code(context: RequestContext, _: None) -> web.Response:
-    """Sends a code to the address that is new or paused, and changes no setting. If there is nothing to confirm, nothing is sent."""
+    """Sends a code to the address that is new or paused, and changes no setting.
+
+    If there is nothing to confirm, nothing is sent.
+    """
     state, user = await context.read_user()
     address = _address_to_confirm(state, user.id)
     network = context.services.throttle.name_of_client(context.client.address)

@@ -9,7 +9,7 @@ from deskraft.statemachine.state import State
 
 
 def current_error(state: State, sink: Sink) -> str:
-    """Return why the whole sink fails, or else the error of the newest event that waits for a retry, or ""."""
+    """Return why the whole sink fails, or else the error of the newest event that awaits a retry, or ""."""
     retries = reversed(state.outbox.held.get(sink.id, {}).values())
     return sink.why or next((retry.why for retry in retries if retry.attempts), "")
 

@@ -1,7 +1,8 @@
 """Looks up public holidays by country in the `holidays` package. Lookups run in a thread, because the package loads its data on first use.
 
-A holiday is stored as a row of the space's special days, so cluster members do not need the same holiday data. A date with hours
-of its own is left unchanged because an administrator set them, and so is a past date because reports depend on it.
+A holiday is stored as a row of the space's special days, so cluster members do not need the same holiday
+data. A date with hours of its own is left unchanged because an administrator set them, and so is a past date
+because reports depend on it.
 """
 
 from __future__ import annotations
@@ -45,7 +46,8 @@ async def countries(only: str | None = None) -> list[CountryView]:
 
 
 def rules_with_holidays(year: HolidayYear, rules: SpaceRules, today: date) -> SpaceRules:
-    """Return the rules with these holidays closed. Consecutive holidays with the same name become one row. Raises `ApiError`.
+    """Return the rules with these holidays closed. Consecutive holidays with the same name become one row.
+    Raises `ApiError`.
 
     A working weekend day on which the space is usually closed gets the hours of the space's last open weekday.
     """

@@ -77,7 +77,8 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     country and year, to close the space on that year's remaining public holidays.
 
     Each row acts like a request to `days`; `holiday` in the column `kind` marks a holiday.
-    A holiday closes its day, unless that single day has its own hours. The space is opened on weekend days that are worked in exchange for a holiday.
+    A holiday closes its day, unless that single day has its own hours. The space is opened on weekend days
+    that are worked in exchange for a holiday.
     """
     await require_admin(context)
     if (body.csv is None and body.file is None) == (body.country is None):

@@ -98,7 +98,7 @@ def _question(data: bytes, guess: str) -> LineError:
 
 
 def _first_and_last_name(text: str) -> str:
-    """Return the first and the last cell that is not ASCII. The first line counts only if no other has one."""
+    """Return the first and last cell that is not ASCII. The first line counts only if no other has one."""
     heading, *rows = text.splitlines() or [""]
     lines = [row for row in rows if not row.isascii()] or [heading]
     cells = [cell for line in (lines[0], lines[-1]) for cell in _CELL.findall(line) if not cell.isascii()]

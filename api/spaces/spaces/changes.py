@@ -1,8 +1,9 @@
 """Previews and applies a change of a space or its seats, with the consent that it needs.
 
-A change that affects accepted bookings, ends fixed desks or takes seats out of their zone's rules returns the list of those, and
-a token. The client repeats the request with the token, and the change is applied if the list is still the same. The state
-machine checks the bookings and the fixed desks again. Zones cannot change unseen, because the command names the space's revision.
+A change that affects accepted bookings, ends fixed desks or takes seats out of their zone's rules returns the
+list of those, and a token. The client repeats the request with the token, and the change is applied if the
+list is still the same. The state machine checks the bookings and the fixed desks again. Zones cannot change
+unseen, because the command names the space's revision.
 """
 
 from __future__ import annotations
@@ -119,7 +120,10 @@ async def change_or_preview(
 
 
 def _valid_renaming(state: State, resolve: Make) -> PutSeat | ChangeSeats | None:
-    """Return the command if it renames a zone. Raises `ApiError` if the state machine would refuse it after the first step."""
+    """Return the command if it renames a zone.
+
+    Raises `ApiError` if the state machine would refuse it after the first step.
+    """
     try:
         command = resolve(state)
     except ApiError:
@@ -152,9 +156,11 @@ def _examined(state: State, body: Body, command: SpaceCommand) -> _Change:
 
 
 def _confirmed(state: State, change: _Change) -> SpaceCommand:
-    """Return the command with the consent that the state machine expects. Raises `ApiError` if the caller's consent differs.
+    """Return the command with the consent that the state machine expects. Raises `ApiError` if the caller's
+    consent differs.
 
-    The consent has a `Review` if finding or resolving the affected bookings is too much work for one log entry.
+    The consent has a `Review` if finding or resolving the affected bookings is too much work for one log
+    entry.
     """
     command, touched, consent = change.command, change.touched, change.command.consent
     is_renaming = not isinstance(command, ReviseSpace) and command.renaming is not None

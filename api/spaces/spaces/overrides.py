@@ -1,4 +1,4 @@
-"""Applies a request's changes to the limits of a group or user, and keeps one desk day from paying for several desks."""
+"""Changes a group's or user's limits, and keeps one desk day from paying for several desks."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ from deskraft.statemachine.versions import SINCE
 def with_one_seat(state: State, body: SpaceChangeBody, before: SpaceRules, after: SpaceRules) -> SpaceRules:
     """Return a space's new rules, with one seat at a time for everyone whose desks begin to cost desk days.
 
-    A group gets the limit as its own. A user's limits are no part of the space's rules, so they inherit it from the space.
+    A group gets the limit as its own. A user's limits are no part of the space's rules, so they inherit it
+    from the space.
     """
     if body.policy is not UNSET and body.policy.one_seat_at_a_time is not UNSET:
         return after
@@ -90,7 +91,8 @@ def _charges_desk_days(policy: Policy, rules: SpaceRules) -> bool:
 def override_after(
     body: OverrideBody, stored: Override | None, base: Policy, rules: SpaceRules, version: int, pointer: str
 ) -> tuple[Policy, int]:
-    """Return the `policy` and `inherited` of a group's or user's limits over `base` after a request. Raises `ApiError`.
+    """Return the `policy` and `inherited` of a group's or user's limits over `base` after a request. Raises
+    `ApiError`.
 
     A cluster whose rules cannot inherit yet gets a copy of the inherited values.
     """
@@ -125,7 +127,10 @@ def _possible_bases(base: Policy, rules: SpaceRules) -> list[Policy]:
 
 
 def _changes(body: OverrideBody) -> dict[str, int | None]:
-    """Return the fields that a request names. None makes a field inherit, and so does the value that a read showed as inherited."""
+    """Return the fields that a request names.
+
+    None makes a field inherit, and so does the value that a read showed as inherited.
+    """
     values = {name: value for name in BITS if (value := getattr(body, name)) is not UNSET}
     return {
         name: None if name in body.inherited and body.inherited[name] == value else value

@@ -1,7 +1,8 @@
-"""Renames a zone while the cluster runs a rules version before 11, whose commands cannot change seats and rules together.
+"""Renames a zone while the cluster runs a rules version before 11, whose commands cannot change seats and
+rules together.
 
-The new name gets its rules first, the seats move second, and the emptied name loses its rules last. So no seat is open in
-between, and a step that fails leaves only rules for a name without seats.
+The new name gets its rules first, the seats move second, and the emptied name loses its rules last. So no
+seat is open in between, and a step that fails leaves only rules for a name without seats.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from deskraft.statemachine.spaces.spaces.zones import renamed
 
 
 async def rename_in_steps(context: RequestContext, body: Body, command: PutSeat | ChangeSeats) -> Outcome:
-    """Execute a command that has a `renaming`, and return the outcome for its seats, with the space's last revision."""
+    """Execute a command with a `renaming`, and return its seats' outcome with the space's last revision."""
     renaming, identity, state = command.renaming, context.identity(), context.services.replica.state
     assert renaming is not None
     space = state.spaces.by_id[command.details.space_id if isinstance(command, PutSeat) else command.space_id]
@@ -66,7 +67,8 @@ async def rename_in_steps(context: RequestContext, body: Body, command: PutSeat 
     )
     if not renaming.emptied or not isinstance(outcome.result, SpaceChange):
         return outcome
-    # Before version 11, a change of many seats does not return the space's revision. Its outcome has that position.
+    # Before version 11, a change of many seats does not return the space's revision. Its outcome has that
+    # position.
     is_bulk = isinstance(command, ChangeSeats)
     last = await revise(
         f"{outcome.index}.{outcome.position}" if is_bulk else outcome.result.revision, renaming

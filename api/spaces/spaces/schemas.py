@@ -211,8 +211,8 @@ class PolicyBody(Body, frozen=True, omit_defaults=True):
 
 
 class OverrideBody(Body, frozen=True, omit_defaults=True):
-    """The limits of a group or user. 0 or false turns a limit off, and null makes it inherit. An omitted limit keeps its
-    stored value, and inherits in a new entry. `passes_required: false` is a flat rate.
+    """The limits of a group or user. 0 or false turns a limit off, and null makes it inherit. An omitted
+    limit keeps its stored value, and inherits in a new entry. `passes_required: false` is a flat rate.
     """
 
     horizon_days: PolicyNumber | UnsetType | None = UNSET
@@ -257,7 +257,10 @@ class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
 
 
 class GroupPolicyBody(Body, frozen=True):
-    """The limits of a group's members in this space. Among a user's groups, the first listed that sets a limit decides it."""
+    """The limits of a group's members in this space.
+
+    Among a user's groups, the first listed that sets a limit decides it.
+    """
 
     group: GroupId
     policy: OverrideBody

@@ -1,8 +1,8 @@
 """Pure functions that change a space's special days: closures, holidays and periods of other hours.
 
-Each date has at most one row. A change is cut around the days that must stay as they are, so a holiday remains a row of its
-own inside a closure or a period, and is still there when that is lifted. A closed row without a kind is from before rules
-version 11, and counts as a holiday.
+Each date has at most one row. A change is cut around the days that must stay as they are, so a holiday
+remains a row of its own inside a closure or a period, and is still there when that is lifted. A closed row
+without a kind is from before rules version 11, and counts as a holiday.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ _first_day = attrgetter("first_day")
 
 
 def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules, version: int) -> SpaceRules:
-    """Return the rules after closing the body's dates, giving them its hours, or restoring their usual hours."""
+    """Return the rules with the body's dates closed, given its hours, or restored to their usual hours."""
     named, hours = days_named(body), hours_named(body)
     if hours is None:
         restored = named if body.open_closed else _restored_days(rules, named, version)
@@ -70,7 +70,7 @@ def has_own_hours(rules: SpaceRules, day: int) -> bool:
 
 
 def _restored_days(rules: SpaceRules, named: range, version: int) -> Iterable[int]:
-    """Return the dates that get their usual hours: all but the holidays, unless the request names nothing but one holiday."""
+    """Return the dates that get their usual hours. A holiday does so only if the request names it alone."""
     row = row_on(rules, named[0])
     is_one_holiday = row is not None and (
         _covers_exactly(row, named) or (row.kind == "holiday" and named[-1] <= row.last_day)
@@ -83,7 +83,8 @@ def _restored_days(rules: SpaceRules, named: range, version: int) -> Iterable[in
 
 
 def _closure_pieces(rules: SpaceRules, named: range) -> list[SpecialDays]:
-    """Return the rows of a closure of exactly these dates that was cut around holidays, for rows that have no kinds.
+    """Return the rows of a closure of exactly these dates that was cut around holidays, for rows that have no
+    kinds.
 
     Its pieces share a reason, include both ends of the range, and have only other closed rows between them.
     """
@@ -98,7 +99,7 @@ def _closure_pieces(rules: SpaceRules, named: range) -> list[SpecialDays]:
 
 
 def _outlasts(stored: SpecialDays | None, closure: SpecialDays) -> bool:
-    """Return whether a stored row stays within a new closure: a holiday, or a shorter closure for another reason."""
+    """Return whether a row stays within a new closure: a holiday, or a shorter one for another reason."""
     if stored is None or not stored.hours.closed:
         return False
     is_inside = closure.first_day <= stored.first_day and stored.last_day <= closure.last_day
@@ -110,7 +111,7 @@ def _covers_exactly(row: SpecialDays, named: range) -> bool:
 
 
 def with_weekdays_closed(before: SpaceRules, after: SpaceRules, today: int) -> SpaceRules:
-    """Return `after`, with the weekdays that it newly closes taken out of the coming periods of special hours."""
+    """Return `after`, with its newly closed weekdays taken out of the coming periods of special hours."""
     closing = {
         weekday
         for weekday, hours in enumerate(after.week)
@@ -164,7 +165,7 @@ def _joined(by_day: Changes) -> list[SpecialDays]:
 
 
 def storable(rules: SpaceRules, version: int) -> SpaceRules:
-    """Return the rules without the kinds of their special days, if the cluster's version cannot store those."""
+    """Return the rules without the kinds of special days, if the cluster's version cannot store those."""
     if version >= SINCE["SpecialDays.kind"]:
         return rules
     return replace(rules, special_days=tuple(replace(row, kind="") for row in rules.special_days))
@@ -188,7 +189,10 @@ def _days_of(row: SpecialDays) -> range:
 def days_change(
     space: Space, before: SpaceRules, after: SpaceRules, opening: Iterable[int], closing: Iterable[int] = ()
 ) -> DaysChangeView:
-    """Describe what a change does besides the obvious. The request gives hours to `opening`, and closes `closing`."""
+    """Describe what a change does besides the obvious.
+
+    The request gives hours to `opening`, and closes `closing`.
+    """
     lists: dict[str, dict[int, SpecialDays]] = {name: {} for name in DaysChangeView.__struct_fields__}
 
     def note(name: str, day: int, rules: SpaceRules) -> None:

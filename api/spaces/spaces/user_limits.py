@@ -64,7 +64,8 @@ def limits_json(
 ) -> bytes:
     """Return the JSON fields of `AvailabilityView` from `refusals` onward, each preceded by a comma.
 
-    Return empty bytes if no limit applies when the actor books for the owner. An empty `owner_id` is anonymous, and gets the field `new_member`.
+    Return empty bytes if no limit applies when the actor books for the owner. An empty `owner_id` is
+    anonymous, and gets the field `new_member`.
     """
     is_gone = owner_id in state.departures.by_user and state.departures.is_gone_on(owner_id, day.toordinal())
     if not (state.spaces.rules or state.accounts.own_limits or is_gone):

@@ -1,7 +1,9 @@
-"""Keeps a zone's rules with its seats: maps typed zone names to their stored spelling, and plans what moving seats does.
+"""Keeps a zone's rules with its seats: maps typed zone names to their stored spelling, and plans what moving
+seats does.
 
-Rules are stored by zone name. A new name inherits the rules of the zone that its seats come from, in the same command. Any other
-move that changes a seat's rules needs consent. A name exists if it has rules or a seat, even a retired one.
+Rules are stored by zone name. A new name inherits the rules of the zone that its seats come from, in the same
+command. Any other move that changes a seat's rules needs consent. A name exists if it has rules or a seat,
+even a retired one.
 """
 
 from __future__ import annotations
@@ -51,7 +53,7 @@ def _zones_by_seat(state: State, space_id: str) -> dict[str, str]:
 
 
 class ZonePlan(NamedTuple):
-    """What a change of seats does to zones: the rules that follow a new name, and the moves that need consent."""
+    """A seat change's effects on zones: rules that follow a new name, and moves that need consent."""
 
     renaming: ZoneRenaming | None
     moves: list[ZoneMoveView]
@@ -66,7 +68,8 @@ def plan_zones(
     *,
     can_inherit: bool = True,
 ) -> ZonePlan:
-    """Plan the zones for these new and changed seats. `preferred` is the zone whose rules a shared new name gets.
+    """Plan the zones for these new and changed seats. `preferred` is the zone whose rules a shared new name
+    gets.
 
     Without `can_inherit`, a new name is a zone without rules. Raises `ApiError`.
     """
@@ -103,7 +106,7 @@ def plan_zones(
 
 
 def _giver(sources: dict[str, list[str]], ruled: Collection[str], preferred: str | None) -> str:
-    """Return the zone whose rules a new name gets: the preferred one, or else the zone with rules that brings the most seats."""
+    """Return the zone whose rules a new name gets: the preferred one, or the largest source with rules."""
     chosen = None if preferred is None else Spellings(list(sources)).of(preferred)
     if chosen is not None and chosen in sources:
         return chosen
@@ -121,7 +124,7 @@ def _move(source: str, target: str, labels: list[str], giver: str | None) -> Zon
 
 
 def outsiders_bookings(state: State, after: SpaceRules, seats: Sequence[SeatDetails] = ()) -> list[Booking]:
-    """Return the coming bookings on seats that the change reserves for groups to which the owner does not belong."""
+    """Return the coming bookings on seats that the change reserves for groups without their owner."""
     space_id = after.space_id
     before = rules_of(state, space_id)
     if before.zones == after.zones and not seats:

@@ -214,7 +214,10 @@ def applicants(language: Language, count: int) -> MailContent:
 
 
 def lapsing(language: Language, login: str) -> MailContent:
-    """Build the notice that an unused account will be erased. It has no link, and an empty `login` names no account."""
+    """Build the notice that an unused account will be erased.
+
+    It has no link, and an empty `login` names no account.
+    """
     subject, opening = _WORDS[language].lapsing
     if not login:
         opening = _WORDS[language].lapsing_unnamed

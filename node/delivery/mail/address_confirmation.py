@@ -4,10 +4,10 @@ An address must be plain ASCII as in RFC 5321, without quotes or comments. Addre
 anything that would need escaping there is rejected. Non-ASCII addresses would need SMTPUTF8 (RFC 6531), which too few mail
 servers support.
 
-A code is derived from the cluster secret, the user, the address and the user's `code_epoch`, so every node can verify it.
-It is valid only for that user and address, until a sign or a doubt that the mailbox has changed hands raises the
-epoch. A code has 50 bits, in ten characters of Crockford's Base32 (no I, L, O, U): at a thousand guesses a second,
-trying half of all codes takes eighteen thousand years.
+A code is derived from the cluster secret, the user, the address and the user's `code_epoch`, so every node
+can verify it. It is valid only for that user and address, until a sign or a doubt that the mailbox has
+changed hands raises the epoch. A code has 50 bits, in ten characters of Crockford's Base32 (no I, L, O, U):
+at a thousand guesses a second, trying half of all codes takes eighteen thousand years.
 
 A "This was not me" link contains the user id, the hash of the mailbox (`statemachine.delivery.address_consent.rules`) and a
 MAC. It therefore does not reveal the address in logs or browser histories, and only the email's recipient has it.

@@ -1,6 +1,7 @@
 """The sentences and facts with which an email says why booked time or a fixed desk cannot be used.
 
-They describe the hours and seats as they are when the email is written, so a closure that was lifted meanwhile is not named.
+They describe the hours and seats as they are when the email is written, so a closure that was lifted
+meanwhile is not named.
 """
 
 from __future__ import annotations
@@ -57,7 +58,7 @@ _WORDS: dict[Language, _Words] = {
 
 
 class Cause(NamedTuple):
-    """Why bookings cannot be used: a sentence with the placeholder `{seat}`, rows for the email's table, and the stored reason."""
+    """Why bookings cannot be used: a sentence with `{seat}`, the table rows, and the stored reason."""
 
     opening: str
     rows: list[Row]
@@ -90,7 +91,7 @@ def outage_row(reader: Reader, space: Space, outage: Outage) -> Row:
 
 
 def closure_rows(state: State, reader: Reader, space: Space, first_day: int, last_day: int) -> list[Row]:
-    """Return the rows with the special hours between two dates or, if the loss is not due to those, with the weekly hours."""
+    """Return rows with the special hours between two dates if they cause the loss, or the weekly hours."""
     texts, timetable = _WORDS[reader.language], timetable_of(space, rules_of(state, space.id), ())
     special = [
         (max(days.first_day, first_day), min(days.last_day, last_day), days.hours)

@@ -1,4 +1,4 @@
-"""The email that tells administrators about the service accounts' secrets that a former administrator made."""
+"""The email to administrators about service accounts' secrets that a former administrator made."""
 
 from __future__ import annotations
 

@@ -138,7 +138,9 @@ ChoiceCommand = (
 
 
 class VisibilityNarrowed(Record, frozen=True, tag="visibility-narrowed"):
-    """Fewer people may see where a user sits. Everybody gets this event without the user's id, so that open pages read again."""
+    """Fewer people may see where a user sits. Everybody gets this event without the user's id, so that open
+    pages read again.
+    """
 
     user_id: str
     at_ms: int

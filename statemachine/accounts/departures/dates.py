@@ -45,7 +45,7 @@ def is_desk_after(tables: Tables, booking: Booking, last_day: int) -> bool:
 
 
 def is_held(tables: Tables, booking: Booking) -> bool:
-    """Return whether a booking is a blocked leaver's, and is cancelled unless the account is unblocked in time."""
+    """Return whether a booking is a blocked leaver's, and is cancelled unless an unblock comes first."""
     departures = tables.departures
     if booking.user_id not in departures.holding:
         return False
@@ -62,7 +62,7 @@ def put_coming(
 
 
 def day_to_restore(tables: Tables, user_id: str, today: int) -> int:
-    """Return the administrator's last day that holds again if the list that ended the membership was wrong, or 0.
+    """Return the administrator's last day that holds again after a wrong list is undone, or 0.
 
     Once the desks are freed, a return begins a new membership.
     """
@@ -79,7 +79,7 @@ def clear(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) ->
 
 
 def clear_if_reached(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
-    """Delete the last day of a user who is being unblocked, if it is today or past. The one that it replaced returns."""
+    """Delete an unblocked user's last day if it is today or past, and restore a day that it replaced."""
     departure = tables.departures.by_user.get(user_id)
     if departure is None:
         return

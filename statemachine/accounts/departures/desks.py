@@ -24,7 +24,10 @@ BOOKING_WORK = 4  # Work units for examining one booking.
 
 
 def bookings_after(tables: Tables, user_id: str, last_day: int) -> list[Booking]:
-    """Return the user's live desk bookings after a date. This scans all the user's bookings, so only reads call it."""
+    """Return the user's live desk bookings after a date.
+
+    This scans all the user's bookings, so only reads call it.
+    """
     bookings = map(tables.bookings.by_id.__getitem__, tables.bookings.by_user.get(user_id, ()))
     return [
         booking
@@ -47,7 +50,8 @@ def holds_desks(tables: Tables, user_id: str) -> bool:
 
 
 def free(tables: Tables, context: ApplyContext, departure: Departure) -> None:
-    """End the leaver's fixed desks, and annul as many bookings as the work budget allows. The timer stays due for the rest.
+    """End the leaver's fixed desks, and annul as many bookings as the work budget allows. The timer stays due
+    for the rest.
 
     The scan runs from the newest booking to the oldest. If the archive removes bookings between two log
     entries, some are examined twice, and none is missed.
@@ -72,7 +76,7 @@ def free(tables: Tables, context: ApplyContext, departure: Departure) -> None:
 
 
 def free_before_erasure(tables: Tables, context: ApplyContext, user_id: str) -> bool:
-    """Free a leaver's held desks now, because the erasure deletes the last day and the accounts that get the refunds.
+    """Free a leaver's held desks now, because the erasure deletes the last day and the pass accounts.
 
     Return False if the work budget ran out. The timer then frees the rest, and the erasure must wait for it.
     An erasure does not anonymise its own entry's events, so this does, also those of the timer.

@@ -62,7 +62,9 @@ class LastDaySet(Record, frozen=True, tag="last-day-set"):
 
 
 class LeaversBlocked(Record, frozen=True, tag="leavers-blocked"):
-    """Memberships have ended. Emitted for each administrator; `waiting` leavers' desks have yet to be freed."""
+    """Memberships have ended. Emitted for each administrator; `waiting` leavers' desks have yet to be
+    freed.
+    """
 
     user_id: str
     waiting: int

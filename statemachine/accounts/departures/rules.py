@@ -36,7 +36,10 @@ DEPARTURE_WORK = 6  # Work units for rewriting one departure.
 
 @rule(SetLastDay, admin=True, by_token=True, step_up=False, grows=False)
 def set_last_day(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLastDay) -> Outcome:
-    """Set, move or clear a user's last day. A past date is refused, because it would change finished periods."""
+    """Set, move or clear a user's last day.
+
+    A past date is refused, because it would change finished periods.
+    """
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if not is_last_day_valid(command.last_day):
         return context.refuse("malformed")
@@ -75,11 +78,15 @@ def _move(
         serve_again(tables, context, user_id)
 
 
-# --- Staff lists ------------------------------------------------------------------------------------------------
+# --- Staff lists
+# ------------------------------------------------------------------------------------------------
 
 
 def is_changed_by(tables: Tables, user_id: str, leaving: Leaving) -> bool:
-    """Return whether a list's word changes the user's departure. A list cannot move an administrator's date."""
+    """Return whether a list's word changes the user's departure.
+
+    A list cannot move an administrator's date.
+    """
     before = tables.departures.by_user.get(user_id)
     if leaving.has_ended:
         return before is None or not before.has_ended
@@ -114,7 +121,8 @@ def follow_held_rows(tables: Tables, context: ApplyContext, user_ids: Iterable[s
             _count_down(tables, context, departure, left_ms)
 
 
-# --- The timer --------------------------------------------------------------------------------------------------
+# --- The timer
+# --------------------------------------------------------------------------------------------------
 
 
 @timer_handler(DEPARTURE_DUE)

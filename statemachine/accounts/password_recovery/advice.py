@@ -1,4 +1,5 @@
-"""Where a pause or a staff list is the reason that "Forgot password" sends no link, it sends an email that says what to do.
+"""Where a pause or a staff list is the reason that "Forgot password" sends no link, it sends an email that
+says what to do.
 
 A link to an address that only the list vouches for would let the list's token take over an account.
 """
@@ -26,7 +27,7 @@ def listed_address(tables: Tables, user_id: str) -> str:
 
 
 def paused_address(tables: Tables, user_id: str) -> str:
-    """Return the confirmed or imported address of an active account whose emails are withheld, or an empty string."""
+    """Return the confirmed or imported address of an active account whose emails are withheld, or ""."""
     settings = tables.notifications.settings.get(user_id)
     if (
         settings is None

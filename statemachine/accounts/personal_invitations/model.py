@@ -18,7 +18,8 @@ class InvitePeople(Record, frozen=True, tag=104):
 
     The function `invitation_id` derives each invitation's id from `batch_id`. With `by_mail`, an invitation is emailed if the
     account has an address that may be mailed. With `members_only`, administrators are skipped, and the command needs no step-up.
-    `is_named` means that an administrator named these people. Otherwise those whose address is paused are skipped.
+    `is_named` means that an administrator named these people. Otherwise those whose address is paused are
+    skipped.
     """
 
     batch_id: str

@@ -4,8 +4,8 @@ An account has at most one invitation, so inviting again invalidates the earlier
 a password reset link (`revocation/model.py`), and also together with the inviter's other invitations. It never opens an account
 whose owner can already log in, and it works under any registration rule.
 
-An emailed link proves access to the mailbox, so using it confirms the address, even a paused one. A link that an
-administrator hands over directly does not.
+An emailed link proves access to the mailbox, so using it confirms the address, even a paused one. A link that
+an administrator hands over directly does not.
 """
 
 from __future__ import annotations

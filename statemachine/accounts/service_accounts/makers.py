@@ -1,7 +1,8 @@
 """What becomes of the service accounts' secrets that an administrator made, once that person is one no more.
 
-A secret that manages people ends, because its maker could take the account back with it. The others stay, so that
-backups go on, but none can unblock its maker. The work is bounded by MAX_SERVICE_ACCOUNTS times MAX_TOKENS_PER_USER.
+A secret that manages people ends, because its maker could take the account back with it. The others stay, so
+that backups go on, but none can unblock its maker. The work is bounded by MAX_SERVICE_ACCOUNTS times
+MAX_TOKENS_PER_USER.
 """
 
 from __future__ import annotations
@@ -36,7 +37,10 @@ def is_senders_maker(tables: Tables, user_id: str) -> bool:
 
 
 def end_secrets(tables: Tables, context: ApplyContext, user_id: str, *, is_erased: bool) -> None:
-    """End the user's secrets that manage people, and tell the other administrators. Call before the user's status changes."""
+    """End the user's secrets that manage people, and tell the other administrators.
+
+    Call before the user's status changes.
+    """
     context.work += SECRET_WORK * len(tables.accounts.secrets_by_maker.get(user_id, ()))
     secrets = made_by(tables, user_id)
     is_news = _is_active_administrator(tables, user_id)  # A block after a demotion needs no second notice.
@@ -76,7 +80,10 @@ def _names(tables: Tables, secrets: list[AccessToken]) -> tuple[str, ...]:
 
 
 def schedule_attribution(tables: Tables, context: ApplyContext) -> None:
-    """Have later entries look up the makers of the existing secrets. Call once, on entering SECRETS_HAVE_MAKERS."""
+    """Have later entries look up the makers of the existing secrets.
+
+    Call once, on entering SECRETS_HAVE_MAKERS.
+    """
     context.work += len(tables.accounts.services)
     for service in tuple(tables.accounts.services.values()):
         if service.user_id in tables.accounts.tokens_by_user:
@@ -85,7 +92,7 @@ def schedule_attribution(tables: Tables, context: ApplyContext) -> None:
 
 @timer_handler(MAKERS_DUE)
 def attribute_secrets(tables: Tables, context: ApplyContext, service_id: str) -> None:
-    """Take the makers of a service account's older secrets from the audit log, as far as it still has them."""
+    """Take the makers of a service account's older secrets from the audit log, if it still has them."""
     accounts = tables.accounts
     tables.put_service(replace(accounts.services[service_id], lacks_makers=False))
     secrets = [accounts.tokens[token_id] for token_id in accounts.tokens_by_user.get(service_id, ())]

@@ -1,6 +1,7 @@
 """What the addresses in a provider's claims do to accounts: they pause some addresses, and prove others.
 
-Only an address that the provider itself marks as verified is a proof. One of a trusted domain is enough for a sign.
+Only an address that the provider itself marks as verified is a proof. One of a trusted domain is enough for a
+sign.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ def pause_earlier_holders(
 
 
 def pause_other_holders(tables: Tables, context: ApplyContext, claims: Claims, user_id: str) -> None:
-    """Pause the claimed address in every account but `user_id`, which is the account of the provider's subject."""
+    """Pause the claimed address in every account but `user_id`, the account of the provider's subject."""
     if tables.version < gates.ADDRESS_PAUSED or not claims.address:
         return
     for holder in addresses.holders_of(tables, claims.address):
@@ -73,7 +74,8 @@ def _was_claimed(tables: Tables, identity: LinkedIdentity, settings: Notificatio
     if identity.address_keys:
         is_held = settings.confirmed or settings.imported
         return is_held and addresses.address_key(settings.address) in identity.address_keys
-    # Earlier rules stored no claims. Without a password or a code, only a sign-on can have confirmed an address.
+    # Earlier rules stored no claims. Without a password or a code, only a sign-on can have confirmed an
+    # address.
     return (
         settings.confirmed
         and not settings.trusted_from_ms
@@ -83,7 +85,10 @@ def _was_claimed(tables: Tables, identity: LinkedIdentity, settings: Notificatio
 
 
 def _replace(tables: Tables, context: ApplyContext, claims: Claims, identity: LinkedIdentity) -> None:
-    """Pause the address that the provider has replaced. The new one is proved, or else it is mailed a code."""
+    """Pause the address that the provider has replaced.
+
+    The new one is proved, or else it is mailed a code.
+    """
     user_id = identity.user_id
     addresses.pause(tables, context, user_id, "provider")
     settings = tables.notifications.settings[user_id]

@@ -16,7 +16,10 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def mailed_guests(tables: Tables, booking: Booking) -> set[tuple[str, str, str]]:
-    """Return the `identity_of` each guest who was emailed the meeting. No daily limit withholds their new invitation."""
+    """Return the `identity_of` each guest who was emailed the meeting.
+
+    No daily limit withholds their new invitation.
+    """
     meeting = tables.meetings.by_booking.get(booking.id)
     attendees = () if meeting is None else meeting.attendees
     return {("", attendee.email.lower(), "") for attendee in attendees if attendee.mailed}

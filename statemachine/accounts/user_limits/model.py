@@ -7,7 +7,9 @@ from deskraft.statemachine.spaces.spaces.model import Policy
 
 
 class OwnPolicy(Record, frozen=True):
-    """A user's limits in a space. They go over all others, except for the `inherited` fields (`overrides.py`)."""
+    """A user's limits in a space. They go over all others, except for the `inherited` fields
+    (`overrides.py`).
+    """
 
     space_id: str
     policy: Policy

@@ -1,6 +1,8 @@
-"""Finds the fixed desks that a closure or an outage takes time from, and notifies their holders. No assignment changes.
+"""Finds the fixed desks that a closure or an outage takes time from, and notifies their holders. No
+assignment changes.
 
-Sets of dates are bitmaps in which bit 0 is today, so that testing one desk costs the same for any number of closed dates.
+Sets of dates are bitmaps in which bit 0 is today, so that testing one desk costs the same for any number of
+closed dates.
 """
 
 from __future__ import annotations
@@ -38,7 +40,10 @@ _EVERY_SEVENTH = sum(1 << week * DAYS_OF_WEEK for week in range(HORIZON_WEEKS))
 
 
 class Disruption(NamedTuple):
-    """A fixed desk with the first and the last date on which it loses time. A loss without an end has the last date NO_END."""
+    """A fixed desk with the first and the last date on which it loses time.
+
+    A loss without an end has the last date NO_END.
+    """
 
     desk: Assignment
     days: tuple[int, int]
@@ -95,7 +100,10 @@ def desks_of(tables: Tables, seat: SeatDetails) -> list[Assignment]:
 def announce_closure(
     tables: Tables, context: ApplyContext, space: Space, before: SpaceRules, reason: str
 ) -> None:
-    """Notify the holders who lose opening time. `space` and `before` are from before the change, which is stored."""
+    """Notify the holders who lose opening time.
+
+    `space` and `before` are from before the change, which is stored.
+    """
     if tables.version >= gates.HOLDERS_NOTIFIED:
         _announce(context, by_closure(tables, space, before, tables.spaces.rules[space.id]), reason)
 
@@ -116,7 +124,10 @@ def announce_broken(tables: Tables, context: ApplyContext, desk: Assignment) -> 
 
 
 def _announce(context: ApplyContext, disruptions: list[Disruption], reason: str) -> None:
-    """Emit one event for each holder. It names the holder's first desk, and spans the dates of all of them."""
+    """Emit one event for each holder.
+
+    It names the holder's first desk, and spans the dates of all of them.
+    """
     by_holder: dict[str, Disruption] = {}
     for disruption in disruptions:
         first = by_holder.setdefault(disruption.desk.user_id, disruption)
@@ -140,7 +151,7 @@ def _dates(first_day: int, last_day: int, today: int) -> int:
 
 
 def _lost_span(desk: Assignment, lost: int, today: int) -> tuple[int, int] | None:
-    """Return the first and the last of the desk's dates in `lost`, or None if it has none or the holder gave that time away."""
+    """Return the desk's first and last date in `lost`, or None if it has none or they were given away."""
     first_week = sum(1 << day for day in range(DAYS_OF_WEEK) if desk.weekdays & weekday_bit(today + day))
     lost &= first_week * _EVERY_SEVENTH & _dates(desk.first_day, desk.last_day, today)
     if not lost:

@@ -70,7 +70,10 @@ def offer_freed(
 
 
 def ended_by(tables: Tables, space_id: str, seats: Sequence[SeatDetails] | None) -> list[Assignment]:
-    """Return the assignments that `follow_space` would end after a change of these seats. None means that the space retires."""
+    """Return the assignments that `follow_space` would end after a change of these seats.
+
+    None means that the space retires.
+    """
     store = tables.assignments
     lost_ids = {seat.seat_id for seat in seats or () if seat.retired or seat.kind == "room"}
     if seats is not None and not lost_ids:

@@ -114,10 +114,11 @@ class AssignmentChanged(Record, frozen=True, tag="assignment-changed"):
 
 
 class AssignmentAffected(Record, frozen=True, tag="assignment-affected"):
-    """A closure, shorter hours or an outage takes time from a fixed desk, which stays assigned. A holder gets one event for a
-    change.
+    """A closure, shorter hours or an outage takes time from a fixed desk, which stays assigned. A holder gets
+    one event for a change.
 
-    In the stored record, `days` holds the first and the last date that lose time, and `assignment` omits its released dates.
+    In the stored record, `days` holds the first and the last date that lose time, and `assignment` omits its
+    released dates.
     """
 
     assignment: Assignment

@@ -27,7 +27,10 @@ Lists = list[tuple[Booking, Invitations]]
 def edit_attendees(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EditAttendees
 ) -> Outcome:
-    """Add and remove attendees of one booking, and retry its withheld emails. A list over capacity may stay so, but not grow."""
+    """Add and remove attendees of one booking, and retry its withheld emails.
+
+    A list over capacity may stay so, but not grow.
+    """
     booking = booking_for(tables, envelope.scope, command.booking_id)
     if booking is None:
         return context.refuse(not_found_code(tables, command.booking_id))
@@ -43,7 +46,7 @@ def edit_attendees(
 def checked_lists(
     tables: Tables, context: ApplyContext, bookings: Sequence[Booking], edit: AttendeeEdit
 ) -> Lists | Outcome:
-    """Return the new list of each booking that the edit changes or that has a withheld email, or else a refusal."""
+    """Return the new list of each booking that the edit changes or whose email is withheld, or a refusal."""
     if len(edit.removed) > MAX_REMOVALS:
         return context.refuse("malformed")
     if (refusal := rooms.refusal_of_invitees(tables, context, bookings, edit.added)) is not None:

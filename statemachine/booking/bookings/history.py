@@ -81,7 +81,7 @@ def history_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
 
 
 def is_checked_in(tables: Tables, booking: Booking) -> bool:
-    """Return whether the booking has a check-in for its current start time, or on an earlier seat of its stay."""
+    """Return whether the booking has a check-in for its current start, or on an earlier seat of its stay."""
     entries = tables.bookings.history_of(booking)
     if not entries:
         return False
@@ -111,13 +111,16 @@ def placed_at_ms(tables: Tables, booking: Booking) -> int:
 
 
 def is_made_ahead(tables: Tables, booking: Booking) -> bool:
-    """Return whether the booking's stay got its start before that start. A later move to another seat does not change this."""
+    """Return whether the booking's stay got its start before that start.
+
+    A later move to another seat does not change this.
+    """
     began = tables.bookings.stay_start(booking)
     return _first_step_ms(tables, booking, began) < began * CELL_MS
 
 
 def _first_step_ms(tables: Tables, booking: Booking, began: int) -> int:
-    """Return the time of the first of the latest steps whose starts lead from `began` to the booking's start."""
+    """Return the time of the first of the latest steps that lead from `began` to the booking's start."""
     at_ms, start = booking.created_at_ms, booking.start_cell
     for history_entry in reversed(tables.bookings.history_of(booking)):
         if not began <= history_entry.start_cell <= start:

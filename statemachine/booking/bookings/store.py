@@ -452,7 +452,7 @@ class BookingStore:
         return [self.by_id[booking_id] for booking_id in ids]
 
     def stay_start(self, booking: Booking) -> int:
-        """Return the cell at which the booking's stay began: its start, unless it continues from another seat."""
+        """Return the cell at which the stay began: the booking's start, unless it came from another seat."""
         if type(booking) is FullBooking:
             return booking.began_cell or booking.start_cell
         continuation = self.continuations.get(booking.id)

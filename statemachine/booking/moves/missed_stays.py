@@ -1,4 +1,4 @@
-"""Releases and restores the earlier parts of a stay (`stays.py`) with its booking: a person who never came used no seat."""
+"""Releases and restores a stay's earlier parts (`stays.py`) with its booking: a no-show used no seat."""
 
 from __future__ import annotations
 

@@ -36,8 +36,8 @@ class BookingMoved(Record, frozen=True, tag="booking-moved"):
     instant of the booking's local time.
 
     While a change awaits approval, the booking also holds the seat and time in `approved`. `freed` is the approved time that
-    the booking additionally held before this event. If a running booking changed seats, its past time stays on the old seat as
-    the booking `earlier_id`.
+    the booking additionally held before this event. If a running booking changed seats, its past time stays
+    on the old seat as the booking `earlier_id`.
     """
 
     booking: Booking

@@ -1,8 +1,9 @@
 """Moves a running booking to another seat. Applies from rules version 11 on.
 
-The booking needs its new seat only from now on, so it gets a later start. The time that has passed stays on the old seat, as a
-completed booking with an id of its own. Together, these parts are one *stay*. The booking keeps its id, its check-in, its
-attendees and the payment for the whole stay. Its `Continuation` lets charges, limits and reports count the stay once.
+The booking needs its new seat only from now on, so it gets a later start. The time that has passed stays on
+the old seat, as a completed booking with an id of its own. Together, these parts are one *stay*. The booking
+keeps its id, its check-in, its attendees and the payment for the whole stay. Its `Continuation` lets charges,
+limits and reports count the stay once.
 """
 
 from __future__ import annotations
@@ -36,7 +37,10 @@ def is_reseating(tables: Tables, booking: Booking | None, want: BookSeat, now_ms
 
 
 def needed_from(tables: Tables, booking: Booking | None, want: BookSeat, now_ms: int) -> int:
-    """Return the cell from which the requested seat must be free. `booking` is the booking that moves, if any."""
+    """Return the cell from which the requested seat must be free.
+
+    `booking` is the booking that moves, if any.
+    """
     return now_ms // CELL_MS if is_reseating(tables, booking, want, now_ms) else want.start_cell
 
 
@@ -56,7 +60,7 @@ def from_now_on(tables: Tables, booking: Booking, place: Alternative, now_ms: in
 
 
 def in_whole_slots(tables: Tables, booking: Booking) -> Booking:
-    """Return the booking as requests name it: from the start of its first slot, even if it got its seat during that slot."""
+    """Return the booking as requests name it: from its first slot's start, even if it began in mid-slot."""
     into_slot = (booking.start_cell - tables.bookings.stay_start(booking)) % tables.spaces.by_id[
         booking.space_id
     ].slot_cells
@@ -64,13 +68,19 @@ def in_whole_slots(tables: Tables, booking: Booking) -> Booking:
 
 
 def earlier_id(booking: Booking) -> str:
-    """Return the id for the past time that a running booking leaves on its seat. It has the form of the booking's id."""
+    """Return the id for the past time that a running booking leaves on its seat.
+
+    It has the form of the booking's id.
+    """
     digest = blake2s(f"{booking.id} {booking.start_cell}".encode(), digest_size=ID_BYTES).hexdigest()
     return booking.id[: -len(digest)] + digest
 
 
 def leave_past(tables: Tables, context: ApplyContext, before: Booking, end_cell: int, by_user_id: str) -> str:
-    """Store the time of `before` up to `end_cell` as a completed booking, and return its id. The caller has vacated that time."""
+    """Store the time of `before` up to `end_cell` as a completed booking, and return its id.
+
+    The caller has vacated that time.
+    """
     bookings = tables.bookings
     earlier = replace(
         before, id=earlier_id(before), end_cell=end_cell, status="confirmed", revision=context.revision

@@ -55,6 +55,7 @@ Zeros
 Before a change
 ---------------
 
-Released logs must replay unchanged, so a new behaviour needs a gate, and `charge_replay.py` keeps the rules before version 4.
-`scripts/tools/model/passes.py` checks the invariants in any state, and `tests/api/invariants` compares random calls with a model.
+Released logs must replay unchanged, so a new behaviour needs a gate, and `charge_replay.py` keeps the rules
+before version 4. `scripts/tools/model/passes.py` checks the invariants in any state, and
+`tests/api/invariants` compares random calls with a model.
 """

@@ -269,7 +269,7 @@ def charge_ended(
 
 
 def refund_from(tables: Tables, context: ApplyContext, booking: Booking, start_cell: int) -> None:
-    """Refund all that a booking has paid for the time from `start_cell` on, whether used, forfeited or missed."""
+    """Refund all that a booking has paid from `start_cell` on, whether used, forfeited or missed."""
     if (payment := tables.passes.payments.get(booking.id)) is not None:
         dues = within(payment.dues, 0, start_cell)
         charge(tables, context, Payment(booking.id, payment.user_id, dues, (), payment.paid, dues), "staff")
@@ -308,5 +308,5 @@ def note_promoted(tables: Tables, context: ApplyContext, booking: Booking) -> No
 
 
 def note_unseen(tables: Tables, booking: Booking) -> None:
-    """Flag a booking that its user may not have seen, so that its no-show or early cancellation costs nothing."""
+    """Flag a booking that its user may not have seen, so that a no-show or early cancellation is free."""
     tables.passes.put_payment(replace(bills.payment_of(tables, booking), unseen=True))

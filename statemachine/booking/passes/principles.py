@@ -159,7 +159,10 @@ def _free_time_stays_free(tables: Tables, added: Dues, want: BookSeat, booking: 
 def stays_unseen(
     tables: Tables, actor_id: str, payment: Payment, before: Booking, want: BookSeat | int
 ) -> bool:
-    """Return whether a late promotion stays free after a change. Another seat from staff does not show that its user has seen it."""
+    """Return whether a late promotion stays free after a change.
+
+    Another seat from staff does not show that its user has seen it.
+    """
     return (
         payment.unseen
         and tables.version >= gates.PROMOTION_FREE_UNTIL_CHECK_IN

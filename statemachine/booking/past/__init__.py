@@ -1,1 +1,1 @@
-"""The earlier flat rates, opening hours and seats, which keep the reports on finished periods from changing."""
+"""The earlier flat rates, opening hours and seats, which keep reports on finished periods unchanged."""

@@ -1,4 +1,6 @@
-"""The records of earlier settings. A record was in force until `until_cell`; the tables hold what applies since then."""
+"""The records of earlier settings. A record was in force until `until_cell`; the tables hold what applies
+since then.
+"""
 
 from __future__ import annotations
 
@@ -7,10 +9,11 @@ from deskraft.statemachine.spaces.spaces.model import Hours, SpecialDays
 
 
 class Terms(Record, frozen=True):
-    """The facts about a user that decide flat rates. The terms of an administrator or a blocked user are empty.
+    """The facts about a user that decide flat rates. The terms of an administrator or a blocked user are
+    empty.
 
-    `groups` has only the groups whose limits set `passes_required` in some space. `own` has the spaces in which
-    the user's own limits set it, with its value.
+    `groups` has only the groups whose limits set `passes_required` in some space. `own` has the spaces in
+    which the user's own limits set it, with its value.
     """
 
     groups: tuple[str, ...] = ()
@@ -60,8 +63,8 @@ class SeatState(Record, frozen=True):
 class PastTerms(Record, frozen=True):
     """A user's terms from `since_cell` on. `user_id` is ERASED after erasure or the retention period.
 
-    `is_presumed`: the user had left before terms were stored. Nothing shows since when these applied, so they give
-    the user no row in a report.
+    `is_presumed`: the user had left before terms were stored. Nothing shows since when these applied, so they
+    give the user no row in a report.
     """
 
     number: int

@@ -139,7 +139,8 @@ def _anonymise(tables: Tables, row: PastTerms) -> None:
 
 
 def purge_users(tables: Tables, cutoffs: Mapping[str, int]) -> bool:
-    """Anonymise the next batch of terms that are beyond the retention period of every space that they concern.
+    """Anonymise the next batch of terms that are beyond the retention period of every space that they
+    concern.
 
     Return whether the sweep is complete.
     """
@@ -223,7 +224,7 @@ def _record_opening(tables: Tables, space_id: str, cell: int) -> None:
 
 
 def _opening_between(opening: Opening, since_cell: int, until_cell: int) -> Opening:
-    """Return the opening times with only the special days that can lie between these cells in some time zone."""
+    """Return the opening times with only the special days that may lie between these cells in any zone."""
     first = EPOCH_DAY + since_cell // CELLS_PER_DAY - 1
     last = EPOCH_DAY + until_cell // CELLS_PER_DAY + 1
     special_days = tuple(

@@ -1,4 +1,7 @@
-"""Storage for earlier settings, and for what the current log entry has replaced. It contains no business rules."""
+"""Storage for earlier settings, and for what the current log entry has replaced.
+
+It contains no business rules.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,8 @@ Row = TypeVar("Row", PastTerms, PastPricing, PastOpening, PastSeat)
 
 
 class Replaced:
-    """The records as they were before the current log entry, for those that the entry has changed. Not replicated.
+    """The records as they were before the current log entry, for those that the entry has changed. Not
+    replicated.
 
     The stores report every change here, so no rule can miss one. None stands for a record that did not exist.
     """
@@ -123,7 +127,10 @@ class Log(Generic[Row]):
 
 
 def pricing_of(rules: SpaceRules | None) -> Pricing:
-    """Return a space's pricing, without group names. It is empty if the space charges nobody, and so has no flat rates."""
+    """Return a space's pricing, without group names.
+
+    It is empty if the space charges nobody, and so has no flat rates.
+    """
     if rules is None or rules.retired:
         return NO_PRICING
     groups = tuple(
@@ -177,7 +184,10 @@ class PastStore:
                 del self.seat_ids[evicted.space_id]
 
     def drop_space(self, space_id: str) -> None:
-        """Delete the creation and the earlier pricing of a space that was never booked. It has no other rows."""
+        """Delete the creation and the earlier pricing of a space that was never booked.
+
+        It has no other rows.
+        """
         self.created.pop(space_id, None)
         for row in list(self.pricings.of(space_id)):
             self._count(space_id, self.pricings.drop(row).pricing, -1)

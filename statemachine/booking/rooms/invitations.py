@@ -217,7 +217,10 @@ def is_in_owners_series(tables: Tables, booking: Booking) -> bool:
 
 
 def queue_series_for_owner(tables: Tables, context: ApplyContext, booking: Booking) -> None:
-    """Merge the time zone move of a series' date into one email to its owner. The dates move in several entries."""
+    """Merge the time zone move of a series' date into one email to its owner.
+
+    The dates move in several entries.
+    """
     if is_in_owners_series(tables, booking):
         owner = Attendee(
             number=0, user_id=booking.user_id, name="", email="", series=series_date(tables, booking)

@@ -82,7 +82,7 @@ class MeetingStore:
         self.note_change(booking)
 
     def note_hand_over(self, booking_id: str) -> Meeting:
-        """Mark a cancelled meeting as handed over, make its timer due before all emails, and return the meeting."""
+        """Mark a cancelled meeting as handed over, make its timer due before all emails, and return it."""
         meeting = self.by_booking[booking_id] = replace(
             self.by_booking[booking_id], handed_over=True, changed_ms=1
         )

@@ -31,7 +31,10 @@ def has_deadline(tables: Tables, space_id: str) -> bool:
 
 
 def wait_on(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
-    """Keep a waiting entry whose timer is due, if it may still get a released seat. Return whether it was kept."""
+    """Keep a waiting entry whose timer is due, if it may still get a released seat.
+
+    Return whether it was kept.
+    """
     rest = _without_begun_slots(waiter, context.now_ms)
     if rest is None or not has_deadline(tables, waiter.want.space_id):
         return False
@@ -89,7 +92,7 @@ def _next_release_ms(tables: Tables, context: ApplyContext, waiter: WaitlistEntr
 
 
 def expect_check_in(tables: Tables, booking: Booking) -> None:
-    """Require a check-in for a late promotion that is no longer than the grace period, and so has no deadline yet."""
+    """Require a check-in for a late promotion that fits in the grace period, and so has no deadline yet."""
     if booking.status == "confirmed" and booking.id not in tables.check_ins.expected:
         tables.check_ins.put_expected(PendingCheckIn(booking.id, booking.end_cell * CELL_MS - MINUTE_MS))
 

@@ -132,8 +132,8 @@ class WaiterPromoted(Record, frozen=True, tag="waiter-promoted"):
 
 
 class WaitingEnded(Record, frozen=True, tag="waiting-ended"):
-    """A waitlist entry ended. The event type gives the reason: the user `left`, the entry `expired`, or the user `booked` the
-    seat or got another for that time.
+    """A waitlist entry ended. The event type gives the reason: the user `left`, the entry `expired`, or the
+    user `booked` the seat or got another for that time.
     """
 
     waiter: WaitlistEntry

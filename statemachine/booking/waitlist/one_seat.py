@@ -44,7 +44,7 @@ def _was_promoted(tables: Tables, booking: Booking) -> bool:
 
 
 def end_alternatives(tables: Tables, context: ApplyContext, booking: Booking) -> None:
-    """End the user's other entries whose whole time a promotion covers, so that cancelling it books no other seat."""
+    """End the user's other entries that a promotion covers, so that cancelling it books no other seat."""
     is_room = tables.spaces.is_room(booking.space_id, booking.seat_id)
     for waiter_id in tuple(tables.waitlist.by_user.get(booking.user_id, ())):
         waiter = tables.waitlist.by_id[waiter_id]

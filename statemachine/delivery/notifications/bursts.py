@@ -1,12 +1,12 @@
 """Batches notifications for some minutes, so that a burst of colleagues' bookings or approval requests becomes one message.
 
 **Colleagues.** A follower is notified only while the colleague's seat is visible to the follower
-(`statemachine/accounts/choices/rules.py`). Visibility is checked when the event is emitted and again when it is emailed or read.
-Bookings in a space where an administrator hides names are never announced.
+(`statemachine/accounts/choices/rules.py`). Visibility is checked when the event is emitted and again when it
+is emailed or read. Bookings in a space where an administrator hides names are never announced.
 
 **Approval requests** are announced to the space's staff who subscribe to them. Requests that were decided or cancelled in the
-meantime are not counted; if none remain, nothing is sent. **Applicants** of single sign-on and **leavers** are announced
-likewise, to the administrators, who need not subscribe.
+meantime are not counted; if none remain, nothing is sent. **Applicants** of single sign-on and **leavers**
+are announced likewise, to the administrators, who need not subscribe.
 """
 
 from __future__ import annotations

@@ -30,7 +30,7 @@ def count_code(
 def accept_proof(
     tables: Tables, context: ApplyContext, settings: Notifications, address: str
 ) -> Notifications:
-    """Store the settings with an address that the user has just proved, by a code or a sign-on, and return them."""
+    """Store and return the settings with an address that the user has just proved by a code or a sign-on."""
     user_id = settings.user_id
     before = tables.notifications.settings[user_id]
     was_withheld = addresses.withholds_emails(tables, before)

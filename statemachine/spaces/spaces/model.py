@@ -67,9 +67,9 @@ NO_POLICY = Policy()
 class SpecialDays(Record, frozen=True):
     """An inclusive range of local dates whose opening hours override the weekly hours.
 
-    Dates are ordinals (`date.toordinal`): 1 is 0001-01-01. `kind` says what the dates are: a `holiday`, a `closure`, or a
-    `period` of special hours, of which closed days may have left a single date. It is empty for a date with its own hours,
-    and in rows from before rules version 11.
+    Dates are ordinals (`date.toordinal`): 1 is 0001-01-01. `kind` says what the dates are: a `holiday`, a
+    `closure`, or a `period` of special hours, of which closed days may have left a single date. It is empty
+    for a date with its own hours, and in rows from before rules version 11.
     """
 
     first_day: int
@@ -80,7 +80,9 @@ class SpecialDays(Record, frozen=True):
 
     @property
     def is_holiday(self) -> bool:
-        """Whether the dates stay closed when a range around them is restored. A closed row without a kind counts."""
+        """Whether the dates stay closed when a range around them is restored. A closed row without a kind
+        counts.
+        """
         return self.hours.closed and self.kind != "closure"
 
 
@@ -108,7 +110,9 @@ class ZoneRenaming(Record, frozen=True):
 
 
 class GroupPolicy(Record, frozen=True):
-    """A group's limits in a space. They go over the space's, except for the `inherited` fields (`overrides.py`)."""
+    """A group's limits in a space. They go over the space's, except for the `inherited` fields
+    (`overrides.py`).
+    """
 
     group_id: str
     policy: Policy
@@ -130,9 +134,9 @@ class SpaceRules(Record, frozen=True, tag="space-rules"):
     """The optional rules of a space, in addition to the settings in `Space`.
 
     `week` begins with Monday; if it is empty, the hours of `Space` apply on every day. `special_days` are sorted and do not
-    overlap. `zones` are sorted by name; an unlisted zone is open to all users. Among a user's `group_policies`, the first
-    that sets a field decides it. `day_parts` are in display order, and may overlap. If `anonymous` is set, occupants are hidden,
-    regardless of their own settings.
+    overlap. `zones` are sorted by name; an unlisted zone is open to all users. Among a user's
+    `group_policies`, the first that sets a field decides it. `day_parts` are in display order, and may
+    overlap. If `anonymous` is set, occupants are hidden, regardless of their own settings.
     """
 
     space_id: str
@@ -320,9 +324,9 @@ class PendingChange(Record, frozen=True):
 class ChangeConsent(Record, frozen=True):
     """The caller's consent to keep or cancel the bookings that a change affects.
 
-    `token` identifies the bookings and the ending fixed desks that the caller saw, and is empty for none. If the actual list differs, the
-    change is refused. With a `review`, the token is compared with the review's token, and later log entries keep or cancel the
-    bookings.
+    `token` identifies the bookings and the ending fixed desks that the caller saw, and is empty for none. If
+    the actual list differs, the change is refused. With a `review`, the token is compared with the review's
+    token, and later log entries keep or cancel the bookings.
     """
 
     token: str

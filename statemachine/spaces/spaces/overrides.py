@@ -10,7 +10,8 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 
-# The bit in `inherited` of each field that a group or user can set. The bits are stored, so fields never move.
+# The bit in `inherited` of each field that a group or user can set. The bits are stored, so fields never
+# move.
 BITS = {
     name: 1 << position
     for position, name in enumerate(Policy.__struct_fields__)
@@ -62,7 +63,7 @@ def overrides_for(
 
 
 def merged(base: Policy, overrides: Iterable[Override]) -> Policy:
-    """Return the policy that takes each field from the first override that sets it, and otherwise from `base`."""
+    """Return the policy that takes each field from the first override that sets it, or else from `base`."""
     for override in reversed(list(overrides)):
         base = _over(base, override.policy, override.inherited) if override.inherited else override.policy
     return base

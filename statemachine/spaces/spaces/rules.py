@@ -13,8 +13,8 @@ command is refused (`affected-changed`), so no booking is affected without revie
 kept, valid to their end, or cancelled, each with an event that gives the reason. For a large change, later log entries do that
 (`pending.py`), so no number of bookings can prevent a change.
 
-**Fixed desks.** The token also covers the fixed desks that a change ends. A closure or an outage ends none and needs no
-consent for them; their holders are notified (`assignments/disruptions.py`).
+**Fixed desks.** The token also covers the fixed desks that a change ends. A closure or an outage ends none
+and needs no consent for them; their holders are notified (`assignments/disruptions.py`).
 
 Overlap is not checked, because these rules claim no cells.
 """
@@ -376,7 +376,10 @@ def new_outages(tables: Tables, details: SeatDetails) -> list[Outage]:
 
 
 def desks_to_confirm(tables: Tables, space_id: str, seats: Sequence[SeatDetails] | None) -> list[Assignment]:
-    """Return the fixed desks whose end needs consent. `seats` are the changed seats, or None if the space retires."""
+    """Return the fixed desks whose end needs consent.
+
+    `seats` are the changed seats, or None if the space retires.
+    """
     if tables.version < gates.DESK_ENDS_BY_CONSENT:
         return []
     return assignments.ended_by(tables, space_id, seats)
@@ -404,7 +407,10 @@ def token_of(touched: Sequence[Booking]) -> str:
 
 
 def token_with(token: str, subjects: Sequence[str]) -> str:
-    """Return a token that also covers `subjects`, such as the ids of fixed desks. Without any, return `token`."""
+    """Return a token that also covers `subjects`, such as the ids of fixed desks.
+
+    Without any, return `token`.
+    """
     if not subjects:
         return token
     text = "\n".join((token, *sorted(subjects)))
@@ -471,7 +477,7 @@ def refusal_of_maker(
 def refusal_of_consent(
     context: ApplyContext, touched: list[Booking], consent: ChangeConsent, ended: Sequence[Assignment] = ()
 ) -> Outcome | None:
-    """Return a refusal if the affected bookings or the ending fixed desks are not those that the caller saw, or too many."""
+    """Refuse if the affected bookings or ending fixed desks are too many, or not those the caller saw."""
     affected = consent.review or Affected(len(touched), token_of(touched))
     context.work += len(ended)
     token = token_with(affected.token, [desk.id for desk in ended])

@@ -1,4 +1,4 @@
-"""Validates the rules of zones, and moves them to a zone's new name in the log entry that renames its seats."""
+"""Validates zones' rules, and moves them to a new name in the log entry that renames the seats."""
 
 from __future__ import annotations
 

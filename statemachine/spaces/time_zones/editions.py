@@ -80,7 +80,7 @@ class Editions(NamedTuple):
         return self.distance(cell) > 0
 
     def distance(self, cell: int) -> int:
-        """Return how many cells a booking at `cell` may have to move, or 0 if the shift leaves that cell alone."""
+        """Return how many cells a booking at `cell` may have to move, or 0 if the shift skips that cell."""
         offset = offset_at(self.current, cell)
         if not self.is_upgrade and offset_at(self.previous, cell) == offset:
             return 0
@@ -89,7 +89,8 @@ class Editions(NamedTuple):
     def used_at(self, at_ms: int, revision: str) -> Offsets:
         """Return the offsets under which a time that was chosen at this moment has its right local time.
 
-        If the records leave doubt, the upgrade keeps the local time that is shown, and so does all newer data.
+        If the records leave doubt, the upgrade keeps the local time that is shown, and so does all newer
+        data.
         """
         number = record_at(self.records, at_ms, revision)
         if number < 0 or number in self.doubtful:
@@ -98,14 +99,15 @@ class Editions(NamedTuple):
         return self.records[number].offsets
 
     def used_for(self, tables: Tables, booking: Booking, start_cell: int) -> Offsets:
-        """Return the offsets under which a booking's start, or its approved start, has the booked local time."""
+        """Return the offsets under which a booking's start, or approved start, has the booked local time."""
         step = placing_step(tables, booking, start_cell)
         return self.used_at(step.at_ms, step.revision)
 
     def cell_now(self, used: Offsets, cell: int) -> int:
         """Return the cell that today has the local time which `cell` had under the offsets `used`.
 
-        A time that the clocks now skip becomes the cell of the jump, and a repeated time its first occurrence.
+        A time that the clocks now skip becomes the cell of the jump, and a repeated time its first
+        occurrence.
         """
         offset = offset_at(used, cell)
         if offset == offset_at(self.current, cell) or not self.affects(cell):
@@ -113,7 +115,10 @@ class Editions(NamedTuple):
         return first_cell(self.current, cell + offset)
 
     def retimed(self, used: Offsets, cells: Range) -> Range:
-        """Return a range with both ends at `cell_now`. The result is empty if the clocks now skip all of it."""
+        """Return a range with both ends at `cell_now`.
+
+        The result is empty if the clocks now skip all of it.
+        """
         start_cell, end_cell = self.cell_now(used, cells.start_cell), self.cell_now(used, cells.end_cell)
         return replace(cells, start_cell=start_cell, end_cell=end_cell)
 
@@ -133,7 +138,8 @@ def _doubtful(records: Sequence[ZoneData]) -> frozenset[int]:
         if record.revision:
             break
         first = first_with.setdefault(record.offsets, number)
-        # Older records were evicted from a full history, so the back and forth may have begun before its first.
+        # Older records were evicted from a full history, so the back and forth may have begun before its
+        # first.
         is_cut_off = first == 0 and len(records) == MAX_ZONE_DATA_KEPT
         doubtful.update(range(first if is_cut_off else first + 1, number))
     return frozenset(doubtful)

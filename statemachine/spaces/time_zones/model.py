@@ -15,8 +15,9 @@ Stage = Literal["series-patterns", "waiting-entries", "seat-outages", "moves-ear
 class ZoneData(Record, frozen=True):
     """The UTC offsets that nodes have used for a time zone from `since_ms` on.
 
-    `release` names the newest release of the time zone database that has these offsets, such as "2026b", or is
-    empty. `revision` is empty in a record from before rules version 11, when each node still used its own data.
+    `release` names the newest release of the time zone database that has these offsets, such as "2026b", or
+    is empty. `revision` is empty in a record from before rules version 11, when each node still used its own
+    data.
     """
 
     zone: str
@@ -30,8 +31,8 @@ class ZoneShift(Record, frozen=True):
     """The unfinished move of a zone's coming bookings back to their local times (`shifting.py`).
 
     `is_upgrade` marks the move of bookings that shifted before rules version 11. `space_revisions` has the
-    revision that each space with a waitlist had before the change. The work resumes in `stage`, at `space_id`,
-    `item_id` (a series or a seat) and `cell`.
+    revision that each space with a waitlist had before the change. The work resumes in `stage`, at
+    `space_id`, `item_id` (a series or a seat) and `cell`.
     """
 
     zone: str
@@ -47,7 +48,9 @@ class ZoneShift(Record, frozen=True):
 
 
 class NoteZoneData(Record, frozen=True, tag=236):
-    """Offer a node's UTC offsets for the time zone of a space. `release` is that of the node's database, or empty."""
+    """Offer a node's UTC offsets for the time zone of a space. `release` is that of the node's database, or
+    empty.
+    """
 
     zone: str
     offsets: Offsets

@@ -44,7 +44,10 @@ ENTRY_WORK = 60  # Work units for moving one waitlist entry.
 
 
 class Move(NamedTuple):
-    """A booking before and after its move. `approved` is the place that its pending change holds afterwards."""
+    """A booking before and after its move.
+
+    `approved` is the place that its pending change holds afterwards.
+    """
 
     before: Booking
     after: Booking
@@ -57,7 +60,7 @@ class Move(NamedTuple):
 
 
 def move_of(tables: Tables, context: ApplyContext, editions: Editions, booking: Booking) -> Move | None:
-    """Return the move that gives a live booking its local time again, or None if it needs none or has begun."""
+    """Return the move that restores a live booking's local time, or None if it needs none or has begun."""
     context.work += 4
     approved = approved_place(tables, booking)
     places = filter(None, (place_of(booking), approved))
@@ -77,7 +80,7 @@ def move_of(tables: Tables, context: ApplyContext, editions: Editions, booking: 
 
 
 def holders_of(tables: Tables, context: ApplyContext, place: Alternative) -> list[Booking]:
-    """Return the bookings that hold a part of a seat and time, also as the approved place of a pending change."""
+    """Return the bookings that hold part of a seat and time, also as a pending change's approved place."""
     by_day = tables.bookings.live_by_seat.get(seat_name(place.space_id, place.seat_id), {})
     days = range((place.start_cell - MAX_BOOKING_CELLS) // CELLS_PER_DAY, place.end_cell // CELLS_PER_DAY + 1)
     nearby = [tables.bookings.by_id[booking_id] for day in days for booking_id in by_day.get(day, ())]
@@ -103,7 +106,10 @@ class Mover:
         self._staff: dict[str, list[str]] = {}
 
     def move_back(self, booking: Booking, *, later: bool) -> None:
-        """Move a booking if it has to move in this direction. If its hours are taken, notify its owner and staff."""
+        """Move a booking if it has to move in this direction.
+
+        If its hours are taken, notify its owner and staff.
+        """
         tables, context = self._tables, self._context
         move = move_of(tables, context, self.editions, tables.bookings.by_id[booking.id])
         if move is None or _is_later(move) != later:
@@ -119,7 +125,7 @@ class Mover:
             self._apply(member, besides)
 
     def _group_of(self, first: Move) -> list[Move] | None:
-        """Return a move and all moves that must make way for it, or None if some of their hours stay taken."""
+        """Return a move and all moves that must make way for it, or None if some of their hours are taken."""
         tables, context = self._tables, self._context
         group, wanted = [first], list[Alternative]()
         for move in group:  # The list grows while it is read.
@@ -139,7 +145,7 @@ class Mover:
         return group
 
     def _is_usable(self, move: Move) -> bool:
-        """Return whether the new times exist, have not passed, and are not newly a fixed desk or out of service."""
+        """Return whether the new times exist, are not past, and meet no new fixed desk or outage."""
         tables = self._tables
         approved_before = approved_place(tables, move.before)
         for old, new in ((place_of(move.before), place_of(move.after)), (approved_before, move.approved)):
@@ -263,7 +269,8 @@ def retime_entry(
 ) -> None:
     """Move a waitlist entry and its slot grid back to their local times. The entry keeps its place in line.
 
-    The grid gets `rules_revision`, unless that is empty. An entry whose time is no longer a run of slots stays.
+    The grid gets `rules_revision`, unless that is empty. An entry whose time is no longer a run of slots
+    stays.
     """
     context.work += ENTRY_WORK
     want, step = waiter.want, waiter.want.grid.slot_cells

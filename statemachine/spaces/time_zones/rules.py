@@ -1,8 +1,8 @@
 """Keeps the time zone data from which all nodes resolve local times (`node/time_zones.py`).
 
 Only data of a newer release replaces a zone's data, so nodes with different databases cannot overwrite each
-other. Bookings are stored as instants, so `shifting.py` then moves them back to their local times. Fixed desks
-are stored as local dates, and follow the new data at once.
+other. Bookings are stored as instants, so `shifting.py` then moves them back to their local times. Fixed
+desks are stored as local dates, and follow the new data at once.
 """
 
 from __future__ import annotations
@@ -30,10 +30,11 @@ _RELEASE = re.compile(r"([0-9]{4}[a-z]{1,8})?")
 
 @rule(NoteZoneData, session=False, grows=False)
 def note_zone_data(tables: Tables, context: ApplyContext, _: Envelope, command: NoteZoneData) -> Outcome:
-    """Adopt a node's offsets if the log lacks the zone or has older data, and start moving the zone's bookings.
+    """Adopt a node's offsets if the log lacks the zone or has older data, and start moving the zone's
+    bookings.
 
-    Data with a release is newer than data without one. Before rules version 11, any other data is adopted, and
-    no booking moves.
+    Data with a release is newer than data without one. Before rules version 11, any other data is adopted,
+    and no booking moves.
     """
     zone, offsets = command.zone, command.offsets
     zones = {space.timezone for space in tables.spaces.by_id.values()}
@@ -68,7 +69,7 @@ def _adopt(tables: Tables, context: ApplyContext, command: NoteZoneData) -> None
 
 
 def _begin_shift(tables: Tables, context: ApplyContext, zone: str) -> None:
-    """Schedule the moves, and revise the zone's spaces, so that times resolved with the old data are refused."""
+    """Schedule the moves, and revise the zone's spaces, so that times from the old data are refused."""
     spaces = [tables.spaces.by_id[space_id] for space_id in shifting.space_ids_in(tables, zone)]
     revisions = tuple((space.id, space.revision) for space in spaces if space.id in tables.waitlist.queues)
     now_ms = context.now_ms

@@ -1,10 +1,12 @@
-"""Moves a zone's coming times back to their local times after new time zone data, within each entry's work budget.
+"""Moves a zone's coming times back to their local times after new time zone data, within each entry's work
+budget.
 
 A timer passes over the series' usual times, then the waitlists, and then each seat's outages and bookings
-(`moving.py`). A seat's bookings that move earlier go from first to last, and those that move later from last to
-first, so a booking's neighbour has always left before it arrives.
+(`moving.py`). A seat's bookings that move earlier go from first to last, and those that move later from last
+to first, so a booking's neighbour has always left before it arrives.
 
-Meanwhile, the commands that could get in the way wait (`waiting.py`), and the zone's waitlists are not served.
+Meanwhile, the commands that could get in the way wait (`waiting.py`), and the zone's waitlists are not
+served.
 """
 
 from __future__ import annotations
@@ -212,7 +214,10 @@ def _bookings(tables: Tables, context: ApplyContext, shift: ZoneShift) -> Iterat
 
 
 def _outages(tables: Tables, context: ApplyContext, shift: ZoneShift, editions: Editions) -> None:
-    """Move the coming ends of a seat's outages. The upgrade leaves them, because no record says when they were set."""
+    """Move the coming ends of a seat's outages.
+
+    The upgrade leaves them, because no record says when they were set.
+    """
     details = tables.spaces.details_of(shift.space_id, shift.item_id)
     if details is None or editions.is_upgrade:
         return

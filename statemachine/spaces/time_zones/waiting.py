@@ -80,7 +80,10 @@ def _is_done(tables: Tables, space_id: str, seat_id: str) -> bool:
 
 
 def _has_rivals(tables: Tables, want: BookSeat) -> bool:
-    """Return whether people wait for a seat around the requested day. They are served first, after the move."""
+    """Return whether people wait for a seat around the requested day.
+
+    They are served first, after the move.
+    """
     queues = tables.waitlist.queues.get(want.space_id, {})
     days = days_of(want.start_cell - CELLS_PER_DAY, end_of(want) + CELLS_PER_DAY)
     return any(day in queues for day in days)

@@ -11,7 +11,10 @@ if TYPE_CHECKING:
 
 
 async def secret_lines(client: Client, user_id: str) -> list[str]:
-    """Return the lines that name the user's tokens that end with the role, and those that stay. Call it before the role ends."""
+    """Return the lines that name the user's tokens that end with the role, and those that stay.
+
+    Call it before the role ends.
+    """
     try:
         profile = await client.people.user(user_id)
     except Refused:

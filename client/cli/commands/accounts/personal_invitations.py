@@ -63,7 +63,8 @@ def send(
     """Invite imported people who have not joined yet.
 
     Each person gets a personal link for choosing a password. The link is mailed if possible; otherwise you pass it on. Without
-    a LOGIN, everyone who has no valid invitation is invited, except those whose mailbox may have changed hands.
+    a LOGIN, everyone who has no valid invitation is invited, except those whose mailbox may have changed
+    hands.
 
     \b
     Examples:
@@ -92,7 +93,10 @@ def send(
 def report(
     invitations: list[PersonalInvitation], skipped: list[SkippedPerson], links_file: Path | None
 ) -> list[str]:
-    """Return the output lines about new invitations and skipped people. Write the unmailed links to `links_file`, if given."""
+    """Return the output lines about new invitations and skipped people.
+
+    Write the unmailed links to `links_file`, if given.
+    """
     lines = _invited(invitations, links_file) if invitations else []
     if paused := [person for person in skipped if person.reason == "paused"]:
         lines += [

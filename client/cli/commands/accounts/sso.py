@@ -36,8 +36,9 @@ def sso() -> None:
 def approve(applicant: str, login: str | None, existing: bool | None) -> None:
     """Approve an APPLICANT, whose account will be LOGIN.
 
-    An applicant is a person whose first single sign-on is waiting for approval. If `deskraft sso show` names an account for
-    them, choose with --existing or --new. Without LOGIN, they get that account if it is proved or unused.
+    An applicant is a person whose first single sign-on is waiting for approval. If `deskraft sso show` names
+    an account for them, choose with --existing or --new. Without LOGIN, they get that account if it is proved
+    or unused.
 
     \b
     Example:

@@ -214,7 +214,10 @@ def import_(
 
 
 def _invite(language: str, summary: list[str], skipped: list[SkippedPerson]) -> list[PersonalInvitation]:
-    """Invite the people after an import, and fill `skipped`. A refusal says that the import itself is done."""
+    """Invite the people after an import, and fill `skipped`.
+
+    A refusal says that the import itself is done.
+    """
 
     async def work(client: Client) -> list[PersonalInvitation]:
         client.make_key()  # The import has used the first key of `--key`.
@@ -309,8 +312,9 @@ def export(file: Path | None, what: Any, **given: Any) -> None:
 def closures(space_id: str, file: Path, open_closed: bool, **terms: Any) -> None:
     """Close SPACE on the days of a CSV or .xlsx file.
 
-    The columns are first, last, opens, closes, reason and kind; only "first" is required. A row with opens and closes sets special
-    hours; a row without them closes the space, for a holiday if its kind is "holiday".
+    The columns are first, last, opens, closes, reason and kind; only "first" is required. A row with opens
+    and closes sets special hours; a row without them closes the space, for a holiday if its kind is
+    "holiday".
 
     \b
     Example:
@@ -356,8 +360,8 @@ def holidays(
 ) -> None:
     """Close SPACE on the public holidays of COUNTRY in YEAR.
 
-    A single day with its own hours keeps them. The space opens on Saturdays that are official working days. Without
-    arguments, lists the supported countries.
+    A single day with its own hours keeps them. The space opens on Saturdays that are official working days.
+    Without arguments, lists the supported countries.
 
     \b
     Examples:

@@ -1,8 +1,8 @@
 """Handles and displays affected bookings for the commands that change spaces and seats.
 
-A change that affects bookings, ends fixed desks or changes seats' zone rules is refused with their list, unless
-`--if-affected keep` or `cancel` is given. With that option the list is first fetched and shown, and the change is applied only
-if the list is still the same.
+A change that affects bookings, ends fixed desks or changes seats' zone rules is refused with their list,
+unless `--if-affected keep` or `cancel` is given. With that option the list is first fetched and shown, and
+the change is applied only if the list is still the same.
 """
 
 from __future__ import annotations
@@ -170,7 +170,7 @@ def explain(refused: Refused) -> None:
 def list_bookings(
     bookings: list[Booking], count: int, ended: Sequence[EndedAssignment] = (), moves: Sequence[ZoneMove] = ()
 ) -> None:
-    """Print the affected bookings, the fixed desks that end and the moves between zones; `count` is the number of all."""
+    """Print the affected bookings, ending fixed desks and moves between zones; `count` is their total."""
     for move in moves:
         terminal.echo(f"  {move.detail}", err=True)
     for desk in ended:

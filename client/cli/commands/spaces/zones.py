@@ -51,8 +51,8 @@ def zone(
 ) -> None:
     """Set who may book in a zone, and whether staff approve it.
 
-    Omitted options are unchanged. Accepted bookings are kept, and those of people outside the groups are listed. The space's
-    staff and administrators can always book in the zone.
+    Omitted options are unchanged. Accepted bookings are kept, and those of people outside the groups are
+    listed. The space's staff and administrators can always book in the zone.
 
     \b
     Examples:
