@@ -26,7 +26,8 @@ async def find_service(client: Client, who: str) -> ServiceAccountView:
 def service() -> None:
     """Manage accounts for scripts and integrations.
 
-    A service account cannot log in, and its tokens stay valid when the person who created them leaves.
+    A service account cannot log in, and its tokens stay valid when the person who created them leaves,
+    except those with the scope admin:people.
 
     \b
     Examples:
