@@ -64,7 +64,8 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
             tables, context, actor, command.consent, (before.id, ""), closing, seat_ids=retired, shrunk=shrunk
         )
     _store(tables, context, actor, before, command)
-    spaces.resolve_affected(tables, context, actor, touched, command.consent)
+    opens_more = any(ranges for _, ranges in freed)
+    spaces.resolve_affected(tables, context, actor, touched, command.consent, opens_more=opens_more)
     offer_seats(tables, context, before.id, freed)
     assignments.follow_space(tables, context, before.id, actor)
     affected, cancelled = spaces.counts_of(touched, command.consent)

@@ -44,6 +44,7 @@ from deskraft.statemachine.booking.passes.charging import note_affected
 from deskraft.statemachine.booking.policies import is_override_valid, is_policy_valid
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.booking.rooms.alerts import record_affected
+from deskraft.statemachine.booking.waitlist.rechecks import defer_space
 from deskraft.statemachine.booking.waitlist.refit import (
     are_windows_valid,
     offer_seats,
@@ -200,7 +201,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     action = (
         "space-revised" if retired == old_rules.retired else "space-retired" if retired else "space-restored"
     )
-    resolve_affected(tables, context, actor, touched, command.consent)
+    resolve_affected(tables, context, actor, touched, command.consent, opens_more=bool(eligible))
     serve_all(tables, context, eligible)
     disruptions.announce_closure(tables, context, before, old_rules, command.consent.reason)
     affected, cancelled = counts_of(touched, command.consent)
@@ -259,7 +260,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     pending.announce_names(tables, context, space)
     pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost, shrunk=shrunk)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
-    resolve_affected(tables, context, actor, touched, command.consent)
+    resolve_affected(tables, context, actor, touched, command.consent, opens_more=bool(freed))
     disruptions.announce_outages(tables, context, details, outages, command.consent.reason)
     offer_seats(tables, context, space.id, [(details, freed)])
     if details.retired or details.kind or details.outages:
@@ -489,9 +490,21 @@ def refusal_of_consent(
 
 
 def resolve_affected(
-    tables: Tables, context: ApplyContext, actor: str, touched: list[Booking], consent: ChangeConsent
+    tables: Tables,
+    context: ApplyContext,
+    actor: str,
+    touched: list[Booking],
+    consent: ChangeConsent,
+    *,
+    opens_more: bool = False,
 ) -> None:
-    """Cancel or keep the affected bookings as the consent specifies, and emit an event for each."""
+    """Cancel or keep the affected bookings as the consent specifies, and emit an event for each.
+
+    If the change also `opens_more` to the waitlist, the whole waitlist is tried afterwards. A cancellation
+    alone offers only its own time, which could pass over an earlier entry for the hours next to it.
+    """
+    if opens_more and touched and consent.then != "keep" and tables.version >= gates.CHANGE_KEEPS_QUEUE_ORDER:
+        defer_space(tables, context, touched[0].space_id)
     for booking in touched:
         if pending.cancel_if_due(tables, context, booking):
             continue

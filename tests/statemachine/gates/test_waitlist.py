@@ -9,11 +9,13 @@ from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Outage, PutSeat, SeatDetails
 from scripts.tools.model.builders import FREE_CELL, HOUR
 from tests.statemachine.support.accounts import log_in
 from tests.statemachine.support.bookings import decide_request
 from tests.statemachine.support.offices import StaffedOffice
-from tests.statemachine.support.worlds import MINUTE_MS, assert_valid_and_restorable, send_ok
+from tests.statemachine.support.spaces import send_with_consent
+from tests.statemachine.support.worlds import MINUTE_MS, assert_valid_and_restorable, drain, send_ok
 
 HOURS = AccountKey("ann", "", "desk_hour")
 
@@ -221,3 +223,26 @@ def test_late_promotion_costs_a_desk_day_only_with_a_check_in(comes, left):
         send_ok(office, CheckIn("for-w1"))
     run_until(office, 300)
     assert office.state.passes.accounts[days].balance == left
+
+
+def put_outage(office, hour):
+    """Take A1 out of service for one hour instead of any other, and cancel the bookings in that hour."""
+    start_cell = FREE_CELL + hour * HOUR
+    details = SeatDetails("hq", "A1", "A1", outages=(Outage(start_cell, start_cell + HOUR, "repair"),))
+    command = PutSeat(
+        office.state.spaces.by_id["hq"].revision, False, details, ChangeConsent("", "cancel", "")
+    )
+    assert send_with_consent(office, command).ok
+
+
+@pytest.mark.parametrize(("version", "desks"), [(10, [("A1", 1, 3)]), (11, [("A1", 2, 4)])])
+def test_change_that_cancels_and_reopens_serves_the_first_in_line_from_rules_version_11(version, desks):
+    office = StaffedOffice(("A1",), 0, version)
+    office.booked("late", "A1", FREE_CELL + 3 * HOUR, 1, user="root")
+    wait(office, "first", "A1", 2, 2)
+    put_outage(office, 3)
+    office.booked("early", "A1", FREE_CELL, 2, user="root")
+    wait(office, "second", "A1", 1, 2)
+    put_outage(office, 0)
+    drain(office)
+    assert desks_of(office) == desks
