@@ -117,6 +117,9 @@ class Crowd(World):
         person, roll = rng.choice(PEOPLE), rng.random()
         live = [each for each in state.bookings.by_id.values() if each.status in LIVE]
         live = [each for each in live if each.end_cell * CELL_MS > self.now_ms]
+        # Administration needs no booking. Without it, a crowd whose spaces are all closed would stay idle.
+        if roll >= 0.8:
+            return "root", self._administration(person)
         if roll < 0.2 or not live:
             return rng.choice((person, "root")), self._want()
         if roll < 0.52:
@@ -131,9 +134,7 @@ class Crowd(World):
             return booking.user_id, self._move(booking)
         if roll < 0.69:
             return "root", AnswerRequest(booking.id, rng.random() < 0.5)
-        if roll < 0.8:
-            return self._several(rng.choice((person, "root")), booking)
-        return "root", self._administration(person)
+        return self._several(rng.choice((person, "root")), booking)
 
     def _move(self, booking):
         return MoveBooking(want=self._want(booking.id), from_revision=booking.revision)
