@@ -222,6 +222,15 @@ def test_checker_fails_as_undecided_when_search_exceeds_its_iteration_limit() ->
     assert "undecided after" in report.explanation
 
 
+def test_read_is_explained_by_a_confirmed_booking_before_an_unanswered_one() -> None:
+    """The other choice fails only at the confirmed booking's return, after all subsets of the other bookings."""
+    history = HistoryBuilder().add(0, FOREVER, book(0, "lost"), None).add(1, 9, book(0, "late"), "ok")
+    history.add(2, 3, ReadSeat("A1", 0, 1), 1)
+    for number in range(1, 21):
+        history.add(4, FOREVER, book(number, f"b{number}"), None)
+    assert check_history(history.operations, max_steps=5_000).ok
+
+
 def test_violation_is_found_in_single_time_slot_when_full_search_is_too_long() -> None:
     """A read shows a taken time slot that none of 20 bookings of unknown outcome requested. Checking that slot alone finds the violation."""
     history = HistoryBuilder()

@@ -88,9 +88,9 @@ class _Return:
         everybody = {pair[0]: pair for pair in (*self.changing, *self.unchanging) if pair[0] != bit}
         earlier = [pair for pair in everybody.values() if pair[1].index > 0 and _place(pair[1]) < place]
         self.claims = [*sorted(earlier, key=lambda pair: _place(pair[1])), (bit, self.operation)]
-        self.unclaimed = [pair for pair in self.changing if not pair[1].index]
         # Try operations with a known response first, because they must take effect anyway. Unknown outcomes come last.
         self.changing.sort(key=lambda pair: pair[1].returned)
+        self.unclaimed = [pair for pair in self.changing if not pair[1].index]
 
 
 def _place(operation: Operation) -> tuple[float, bool, int]:
