@@ -6,6 +6,7 @@ import pytest
 
 from tests.api.support.files import workbook
 from tests.api.support.imports import column_errors, exported_columns, import_table, questions, report_counts
+from tests.api.support.passes import change_space
 from tests.api.support.paths import BOOKINGS, EXPORT, PASSES
 
 
@@ -178,6 +179,7 @@ async def test_reimporting_edited_row_warns_that_existing_booking_is_not_updated
     ],
 )
 async def test_pass_balance_unit_is_inferred_from_heading_or_cell(office, table, balances):
+    await change_space(office, "/seats/B1", {"kind": "room", "capacity": 4})
     assert not (await import_table(office.node, "passes", table))["lines"]
     assert {
         row["unit"]: row["balance"] for row in (await office.get("/api/v1/me/passes"))["balances"]

@@ -195,7 +195,8 @@ class Passes(Machine):
             place, lost = self.model.approved_place(old) or old.place, self._lost(old)
             if new.status == "cancelled" and cause.action in ("revoke", ""):
                 lost |= {minute for minute in place.time if minute >= self._slot_start(place)}
-            owed = _charged(approved or self.owed[new.id], lost)
+            # An earlier part of a stay owes nothing, because the running booking pays for all parts.
+            owed = set() if new.id in self.model.stays else _charged(approved or self.owed[new.id], lost)
             self.owed[new.id] = self._used(change, owed & approved, lost) | owed & self.forfeited.get(
                 new.id, set()
             )
