@@ -36,6 +36,7 @@ from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
 from deskraft.statemachine.booking.bookings.model import (
+    LIVE,
     Alternative,
     Booking,
     BookingAffected,
@@ -108,6 +109,7 @@ class Replay:
         self.found: list[str] = []
         self.version = 1  # The rules version at the event that is being checked.
         self._promoted_ids: set[str] = set()
+        self._promoted_elsewhere: dict[str, Booking] = {}  # Promotions in other spaces, by id.
         # These bookings keep their originals' time, even if it is unavailable.
         self._handed_over = handed_over
         self._defers = defers  # If true, the waitlist only has to be served by the end of the run.
@@ -180,6 +182,7 @@ class Replay:
             for booking_id in over:
                 self._over[booking_id] = self._live.pop(booking_id)
         self._by_who_may(place, event)
+        self._follow_other_spaces(event)
         if violation := self._owed.see(event):
             self._complain(place, violation)
         match event:
@@ -580,13 +583,25 @@ class Replay:
                 self._complain(place, f"{waiter.id} was served before {other.id}")
         self._live[booking.id] = booking
 
+    def _follow_other_spaces(self, event: Event) -> None:
+        """Track the live promotions in other spaces, because they also rule out a second desk."""
+        booking = getattr(event, "booking", None)
+        if not isinstance(booking, Booking) or booking.space_id == ANNEX:
+            return
+        if isinstance(event, WaiterPromoted):
+            self._promoted_ids.add(booking.id)
+        if booking.id in self._promoted_ids and booking.status in LIVE:
+            self._promoted_elsewhere[booking.id] = booking
+        else:
+            self._promoted_elsewhere.pop(booking.id, None)
+
     def _has_promoted_seat(self, user_id: str, time: Range) -> bool:
         """Return whether an earlier promotion keeps the user from another one during this time."""
         return self.version >= gates.ONE_PROMOTION_AT_A_TIME and any(
             booking.user_id == user_id != ERASED
             and booking.id in self._promoted_ids
             and _meets(booking, [time])
-            for booking in self._live.values()
+            for booking in (*self._live.values(), *self._promoted_elsewhere.values())
         )
 
     def _hindered(self, seat_id: str) -> list[Range]:
