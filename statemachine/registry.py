@@ -42,6 +42,8 @@ class Rule(Struct, frozen=True, kw_only=True):
     attributed: bool  # The command carries the caller's address and device, for the security log.
     places: Places | None  # The command requests seats; earlier waitlist entries are served first.
     takes_dates: bool  # The command takes seats for whole dates, so it waits for its spaces' deferred work.
+    waits_for_closures: bool  # Pending cancellations of the users' bookings come first, as limits count them.
+    waits_for_upgrade: bool  # The command waits until an upgrade has examined addresses and secrets.
 
     def needs_step_up(self, tables: Tables, user_id: str, command: Struct) -> bool:
         """Return whether this user must have verified a second factor recently to send this command."""
@@ -65,19 +67,29 @@ def rule(
     attributed: bool = True,
     places: Callable[[C], Iterable[BookSeat]] | None = None,
     takes_dates: bool = False,
+    waits_for_closures: bool | None = None,
+    waits_for_upgrade: bool | None = None,
 ) -> Callable[[Apply[C, P]], Apply[C, P]]:
     """Register the rule of a command; `Rule` explains the traits.
 
     A command in the `accounts` package that needs a session must set `by_token` and `step_up` explicitly. Other commands allow
     tokens and need no step-up by default. Set `grows=False` only if the command stores nothing permanent, frees a resource, or
     is bounded and needed in order to free a resource.
+
+    A command in `booking` must state `waits_for_closures`, unless it has `places`, which imply it. A command
+    in `accounts` or `imports` must state `waits_for_upgrade`.
     """
+    packages = command.__module__.split(".")
     if not session and (admin or by_token is not None or step_up is not None):
         raise TypeError(
             f"{command.__name__} has no session, so admin, by_token and step_up would not be checked"
         )
-    if session and "accounts" in command.__module__.split(".") and None in (by_token, step_up):
+    if session and "accounts" in packages and None in (by_token, step_up):
         raise TypeError(f"the rule of {command.__name__} must state by_token and step_up")
+    if "booking" in packages and places is None and waits_for_closures is None:
+        raise TypeError(f"the rule of {command.__name__} must state waits_for_closures")
+    if ("accounts" in packages or "imports" in packages) and waits_for_upgrade is None:
+        raise TypeError(f"the rule of {command.__name__} must state waits_for_upgrade")
 
     def register(apply: Apply[C, P]) -> Apply[C, P]:
         if command in REGISTERED:
@@ -95,6 +107,8 @@ def rule(
             attributed=attributed,
             places=places,
             takes_dates=takes_dates,
+            waits_for_closures=places is not None or bool(waits_for_closures),
+            waits_for_upgrade=bool(waits_for_upgrade),
         )
         return apply
 

@@ -107,7 +107,7 @@ def summary(words: list[str]) -> Imported:
 # --- people -----------------------------------------------------------------------------------------------------
 
 
-@rule(ImportPeople, admin=True, bulk=True)
+@rule(ImportPeople, admin=True, bulk=True, waits_for_upgrade=True)
 def import_people(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportPeople
 ) -> Outcome:
@@ -329,7 +329,7 @@ def _check_groups(
 # --- seats ------------------------------------------------------------------------------------------------------
 
 
-@rule(ImportSeats, admin=True, bulk=True)
+@rule(ImportSeats, admin=True, bulk=True, waits_for_upgrade=True)
 def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportSeats) -> Outcome:
     """Add seats and update the details of existing ones."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -437,7 +437,13 @@ def _put_seats(
 # --- bookings ---------------------------------------------------------------------------------------------------
 
 
-@rule(ImportBookings, admin=True, bulk=True, places=lambda command: (item.want for item in command.items))
+@rule(
+    ImportBookings,
+    admin=True,
+    bulk=True,
+    places=lambda command: (item.want for item in command.items),
+    waits_for_upgrade=True,
+)
 def import_bookings(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportBookings
 ) -> Outcome:

@@ -24,7 +24,7 @@ def test_every_command_has_exactly_one_handler_in_its_own_package():
 
 def test_registering_second_handler_for_command_raises():
     with pytest.raises(TypeError, match="two rules"):
-        rule(BookSeat)(lambda *_: None)
+        rule(BookSeat, waits_for_closures=True)(lambda *_: None)
 
 
 @pytest.mark.parametrize("traits", [{}, {"by_token": False}, {"step_up": True}])

@@ -64,7 +64,7 @@ def record_for_another(
         record(state, context.index, position, actor, what, booking.user_id, booking.id)
 
 
-@rule(NoteAct, by_token=True, step_up=False, grows=False)
+@rule(NoteAct, by_token=True, step_up=False, grows=False, waits_for_upgrade=True)
 def note_act(tables: Tables, context: ApplyContext, envelope: Envelope, command: NoteAct) -> Outcome:
     """Audit an administrator's action that happened outside the state machine."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

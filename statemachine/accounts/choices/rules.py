@@ -47,7 +47,7 @@ from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-@rule(SetFavourites, by_token=True, step_up=False)
+@rule(SetFavourites, by_token=True, step_up=False, waits_for_upgrade=True)
 def set_favourites(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetFavourites
 ) -> Outcome:
@@ -63,7 +63,7 @@ def set_favourites(
     return _chosen(tables, context, before, replace(before, favourites=command.seats))
 
 
-@rule(SetDeputies, by_token=True, step_up=False)
+@rule(SetDeputies, by_token=True, step_up=False, waits_for_upgrade=True)
 def set_deputies(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetDeputies) -> Outcome:
     """Replace the list of users who may book for the caller."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -83,7 +83,7 @@ def set_deputies(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return outcome
 
 
-@rule(ShowTo, by_token=True, step_up=False)
+@rule(ShowTo, by_token=True, step_up=False, waits_for_upgrade=True)
 def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: ShowTo) -> Outcome:
     """Set who sees where the caller sits."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -107,7 +107,7 @@ def give_defaults(tables: Tables, user_id: str) -> None:
         tables.accounts.put_choices(OwnChoices(user_id, shown_to=shown_to, shown_by="default"))
 
 
-@rule(SetListed, by_token=True, step_up=False)
+@rule(SetListed, by_token=True, step_up=False, waits_for_upgrade=True)
 def set_listed(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetListed) -> Outcome:
     """Hide or show the caller in the user directory."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -115,7 +115,7 @@ def set_listed(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     return _chosen(tables, context, before, replace(before, unlisted=not command.listed))
 
 
-@rule(SetLocale, by_token=True, step_up=False)
+@rule(SetLocale, by_token=True, step_up=False, waits_for_upgrade=True)
 def set_locale(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLocale) -> Outcome:
     """Set the caller's language and time formats. The language also replaces the one that an invitation or import gave to emails."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -127,7 +127,7 @@ def set_locale(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     return _chosen(tables, context, before, replace(before, **changes))
 
 
-@rule(MarkInboxRead, by_token=False, step_up=False)
+@rule(MarkInboxRead, by_token=False, step_up=False, waits_for_upgrade=True)
 def mark_inbox_read(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: MarkInboxRead
 ) -> Outcome:
@@ -138,7 +138,7 @@ def mark_inbox_read(
     return _chosen(tables, context, before, replace(before, inbox_read_index=index))
 
 
-@rule(Follow, by_token=True, step_up=False)
+@rule(Follow, by_token=True, step_up=False, waits_for_upgrade=True)
 def follow(tables: Tables, context: ApplyContext, envelope: Envelope, command: Follow) -> Outcome:
     """Set the users whom the caller follows.
 
@@ -196,7 +196,7 @@ def is_shown(tables: Tables, user_id: str, reader_id: str) -> bool:
     return any(group_id in reader_groups for group_id in tables.accounts.groups_of(user_id))
 
 
-@rule(AddDevice, by_token=True, step_up=False)
+@rule(AddDevice, by_token=True, step_up=False, waits_for_upgrade=True)
 def add_device(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddDevice) -> Outcome:
     """Register a browser for push notifications. At MAX_DEVICES, the user's oldest device is replaced."""
     device = command.device
@@ -216,7 +216,7 @@ def add_device(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     return _chosen(tables, context, before, replace(before, devices=devices))
 
 
-@rule(RemoveDevice, by_token=True, step_up=False, grows=False)
+@rule(RemoveDevice, by_token=True, step_up=False, grows=False, waits_for_upgrade=True)
 def remove_device(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveDevice
 ) -> Outcome:

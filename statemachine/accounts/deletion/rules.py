@@ -33,7 +33,7 @@ SWEEP_STEP = 10  # Users examined each time the sweep's timer fires.
 PAUSE_MS = 1_000
 
 
-@rule(DeleteAccount, by_token=True, step_up=True, grows=False, bulk=True)
+@rule(DeleteAccount, by_token=True, step_up=True, grows=False, bulk=True, waits_for_upgrade=True)
 def delete_account(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: DeleteAccount
 ) -> Outcome:

@@ -34,7 +34,7 @@ from deskraft.statemachine.store.timers import DEPARTURE_DUE
 DEPARTURE_WORK = 6  # Work units for rewriting one departure.
 
 
-@rule(SetLastDay, admin=True, by_token=True, step_up=False, grows=False)
+@rule(SetLastDay, admin=True, by_token=True, step_up=False, grows=False, waits_for_upgrade=True)
 def set_last_day(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLastDay) -> Outcome:
     """Set, move or clear a user's last day.
 

@@ -16,7 +16,7 @@ from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-@rule(SetDisplayName, by_token=True, step_up=False)
+@rule(SetDisplayName, by_token=True, step_up=False, waits_for_upgrade=True)
 def set_display_name(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetDisplayName
 ) -> Outcome:

@@ -43,7 +43,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 # Allowed when disks are full, because a user who must enrol cannot cancel bookings until enrolled. MAX_ENROLLED_USERS bounds the growth.
-@rule(AddFactor, by_token=False, step_up=True, before_enrolment=True, grows=False)
+@rule(AddFactor, by_token=False, step_up=True, before_enrolment=True, grows=False, waits_for_upgrade=True)
 def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddFactor) -> Outcome:
     """Enrol a second factor. The user's first factor ends their other sessions and their tokens."""
     factor, user_id = replace(command.factor, created_at_ms=context.now_ms), envelope.scope
@@ -71,7 +71,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddF
     )
 
 
-@rule(RemoveFactor, by_token=False, step_up=True, grows=False)
+@rule(RemoveFactor, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def remove(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveFactor) -> Outcome:
     """Remove a second factor. Removing the last factor also deletes the recovery codes."""
     user_factors = tables.accounts.factors.get(envelope.scope)
@@ -83,7 +83,7 @@ def remove(tables: Tables, context: ApplyContext, envelope: Envelope, command: R
     return _changed(tables, context, envelope, replace(user_factors, factors=remaining), "removed")
 
 
-@rule(KeepFactor, by_token=False, step_up=True, grows=False)
+@rule(KeepFactor, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def keep(tables: Tables, context: ApplyContext, envelope: Envelope, command: KeepFactor) -> Outcome:
     """Clear a factor's `needs_review` flag, once the user has confirmed that the factor is theirs."""
     user_factors = tables.accounts.factors.get(envelope.scope)
@@ -97,7 +97,7 @@ def keep(tables: Tables, context: ApplyContext, envelope: Envelope, command: Kee
     return Outcome("ok", context.index, len(context.events))
 
 
-@rule(RenewRecoveryCodes, by_token=False, step_up=True, grows=False)
+@rule(RenewRecoveryCodes, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def renew_recovery_codes(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RenewRecoveryCodes
 ) -> Outcome:
@@ -116,7 +116,7 @@ def renew_recovery_codes(
     )
 
 
-@rule(StepUp, by_token=False, step_up=False, grows=False)
+@rule(StepUp, by_token=False, step_up=False, grows=False, waits_for_upgrade=True)
 def step_up(tables: Tables, context: ApplyContext, envelope: Envelope, command: StepUp) -> Outcome:
     """Verify a second factor and allow this session to send sensitive commands for STEP_UP_MS."""
     position = len(context.events)
@@ -124,7 +124,7 @@ def step_up(tables: Tables, context: ApplyContext, envelope: Envelope, command: 
     return Outcome(violation or "ok", context.index, position)
 
 
-@rule(PasskeyLogIn, session=False, grows=False)
+@rule(PasskeyLogIn, session=False, grows=False, waits_for_upgrade=True)
 def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: PasskeyLogIn) -> Outcome:
     """Log in with a passkey alone. This is allowed only where a password log-in is, so it cannot bypass single sign-on."""
     proof, user = command.proof, tables.accounts.users.get(command.user_id)
@@ -149,7 +149,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     return sessions.begin_session(tables, context, user, command.session_id, command.lifetime_ms)
 
 
-@rule(ResetFactors, by_token=False, step_up=True, grows=False)
+@rule(ResetFactors, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: ResetFactors) -> Outcome:
     """Remove all factors of a user who has lost them. Also end the user's sessions, in case a lost factor was misused."""
     if not is_administrator(tables, envelope.scope) or command.user_id == envelope.scope:
@@ -167,7 +167,7 @@ def reset(tables: Tables, context: ApplyContext, envelope: Envelope, command: Re
     return outcome
 
 
-@rule(RequireFactors, admin=True, by_token=False, step_up=True, grows=False)
+@rule(RequireFactors, admin=True, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def require(tables: Tables, context: ApplyContext, envelope: Envelope, command: RequireFactors) -> Outcome:
     """Set which users must have a second factor. The administrator must have a factor first, to prevent a lock-out."""
     policy = [] if command.required_of == "nobody" else [command.required_of]

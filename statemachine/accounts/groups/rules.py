@@ -35,7 +35,7 @@ from deskraft.statemachine.spaces.spaces.model import Limit, named_groups
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-@rule(PutGroup, admin=True, by_token=True, step_up=False)
+@rule(PutGroup, admin=True, by_token=True, step_up=False, waits_for_upgrade=True)
 def put_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutGroup) -> Outcome:
     """Create a group, or rename an existing group."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -53,7 +53,7 @@ def put_group(tables: Tables, context: ApplyContext, envelope: Envelope, command
     return Outcome("ok", context.index, position)
 
 
-@rule(RemoveGroup, admin=True, by_token=True, step_up=False, grows=False, bulk=True)
+@rule(RemoveGroup, admin=True, by_token=True, step_up=False, grows=False, bulk=True, waits_for_upgrade=True)
 def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveGroup) -> Outcome:
     """Remove all members from a group and delete the group."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -72,7 +72,7 @@ def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return Outcome("ok", context.index, position)
 
 
-@rule(ChangeGroup, admin=True, by_token=True, step_up=False, grows=False, bulk=True)
+@rule(ChangeGroup, admin=True, by_token=True, step_up=False, grows=False, bulk=True, waits_for_upgrade=True)
 def change_group(tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangeGroup) -> Outcome:
     """Add and remove members atomically. Users already in the requested state are skipped and not audited."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

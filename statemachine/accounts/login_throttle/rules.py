@@ -64,7 +64,7 @@ def until_ms(failures: LoginFailures | None) -> int:
     return 0 if failures is None else failures.last_ms + delay_ms(failures.key, failures.count)
 
 
-@rule(CountLogIns, session=False, grows=False)
+@rule(CountLogIns, session=False, grows=False, waits_for_upgrade=False)
 def count_log_ins(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: CountLogIns
 ) -> Outcome:

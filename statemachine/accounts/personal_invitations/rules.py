@@ -75,7 +75,14 @@ def _may_invite_administrators(_tables: Tables, _user_id: str, command: InvitePe
     return not command.members_only
 
 
-@rule(InvitePeople, admin=True, by_token=True, step_up=_may_invite_administrators, bulk=True)
+@rule(
+    InvitePeople,
+    admin=True,
+    by_token=True,
+    step_up=_may_invite_administrators,
+    bulk=True,
+    waits_for_upgrade=True,
+)
 def invite_people(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: InvitePeople
 ) -> Outcome:
@@ -147,7 +154,7 @@ def _claim_mail(tables: Tables, user_id: str, now_ms: int) -> str:
     return address
 
 
-@rule(AcceptInvitation, session=False, grows=False)
+@rule(AcceptInvitation, session=False, grows=False, waits_for_upgrade=True)
 def accept_invitation(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: AcceptInvitation
 ) -> Outcome:

@@ -219,7 +219,7 @@ def _hash(*fields: str | int) -> bytes:
     return sha256(b"".join(netstrings)).digest()
 
 
-@rule(NoteFailures, session=False, grows=False)
+@rule(NoteFailures, session=False, grows=False, waits_for_upgrade=True)
 def note_failures(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: NoteFailures
 ) -> Outcome:
@@ -238,7 +238,9 @@ def note_failures(
     return Outcome("ok", context.index, position)
 
 
-@rule(DisownRecord, by_token=True, step_up=users.is_required_of_everybody, grows=False)
+@rule(
+    DisownRecord, by_token=True, step_up=users.is_required_of_everybody, grows=False, waits_for_upgrade=True
+)
 def disown_record(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: DisownRecord
 ) -> Outcome:

@@ -23,7 +23,7 @@ from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-@rule(AddServiceAccount, by_token=False, step_up=True)
+@rule(AddServiceAccount, by_token=False, step_up=True, waits_for_upgrade=True)
 def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddServiceAccount) -> Outcome:
     """Create a service account. Only administrators may, and the registration policy does not apply."""
     accounts = tables.accounts
@@ -60,7 +60,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddS
     return Outcome("ok", context.index, position, user)
 
 
-@rule(RemoveServiceAccount, admin=True, by_token=False, step_up=True, grows=False)
+@rule(RemoveServiceAccount, admin=True, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def remove(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveServiceAccount
 ) -> Outcome:

@@ -41,7 +41,7 @@ MAX_FORGOTTEN_KEYS = 8  # Throttle keys that one log-in may clear; a node sends 
 
 # Allowed when disks are full, because cancelling a booking needs a session.
 # MAX_SESSIONS_PER_USER bounds the growth.
-@rule(OpenSession, session=False, grows=False)
+@rule(OpenSession, session=False, grows=False, waits_for_upgrade=False)
 def open_session(tables: Tables, context: ApplyContext, _envelope: Envelope, command: OpenSession) -> Outcome:
     """Open a session, if the password hash that the node verified is still the user's current hash."""
     if not is_id(command.session_id) or not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
@@ -142,7 +142,7 @@ def session_end_ms(user: User, created_at_ms: int) -> int:
     return created_at_ms + (ADMINISTRATOR_SESSION_MS if user.role == "admin" else SESSION_MS)
 
 
-@rule(RotateSession, session=False, grows=False)
+@rule(RotateSession, session=False, grows=False, waits_for_upgrade=False)
 def rotate_session(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: RotateSession
 ) -> Outcome:
@@ -189,6 +189,7 @@ def rotate_session(
     with_one_time_password=True,
     before_enrolment=True,
     grows=False,
+    waits_for_upgrade=False,
 )
 def close_session(
     tables: Tables, context: ApplyContext, envelope: Envelope, _command: CloseSession

@@ -41,7 +41,7 @@ LINKS_LISTED = 1_000  # Links fetched per batch while a provider's links are del
 
 
 # Needs a step-up, because a provider can grant the administrator role.
-@rule(PutProvider, by_token=False, step_up=True, grows=False)
+@rule(PutProvider, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutProvider) -> Outcome:
     """Add or update an identity provider."""
     actor_id, provider = tables.accounts.sessions[envelope.session_id].user_id, command.provider
@@ -64,7 +64,7 @@ def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return _put(tables, context, actor_id, provider)
 
 
-@rule(SeedProviders, session=False, grows=False)
+@rule(SeedProviders, session=False, grows=False, waits_for_upgrade=True)
 def seed_providers(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: SeedProviders
 ) -> Outcome:
@@ -78,7 +78,7 @@ def seed_providers(
 
 
 # Needs a step-up, because removing a provider can lock users out permanently.
-@rule(RemoveProvider, by_token=False, step_up=True, grows=False, bulk=True)
+@rule(RemoveProvider, by_token=False, step_up=True, grows=False, bulk=True, waits_for_upgrade=True)
 def remove_provider(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: RemoveProvider
 ) -> Outcome:
@@ -118,7 +118,7 @@ def delete_links(tables: Tables, context: ApplyContext, provider_id: str) -> Non
                 return
 
 
-@rule(ResealSecret, session=False, grows=False)
+@rule(ResealSecret, session=False, grows=False, waits_for_upgrade=True)
 def reseal_secret(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: ResealSecret
 ) -> Outcome:
@@ -129,7 +129,7 @@ def reseal_secret(
     return Outcome("ok", context.index, len(context.events))
 
 
-@rule(SetBreakGlass, by_token=False, step_up=True, grows=False)
+@rule(SetBreakGlass, by_token=False, step_up=True, grows=False, waits_for_upgrade=True)
 def set_break_glass(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: SetBreakGlass
 ) -> Outcome:

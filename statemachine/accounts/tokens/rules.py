@@ -52,7 +52,7 @@ def record_use(context: ApplyContext, envelope: Envelope, first: int) -> None:
         )
 
 
-@rule(MakeToken, by_token=False, step_up=True)
+@rule(MakeToken, by_token=False, step_up=True, waits_for_upgrade=True)
 def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: MakeToken) -> Outcome:
     """Create an access token for the session's user or for a service account."""
     accounts = tables.accounts
@@ -103,7 +103,7 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     return Outcome("ok", context.index, position, token)
 
 
-@rule(RevokeToken, by_token=False, step_up=False, grows=False)
+@rule(RevokeToken, by_token=False, step_up=False, grows=False, waits_for_upgrade=True)
 def revoke_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: RevokeToken) -> Outcome:
     """Revoke one of the caller's access tokens, or a token of a service account."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -142,7 +142,7 @@ def revoke_all(tables: Tables, context: ApplyContext, user_id: str) -> None:
         _revoke(tables, context, tables.accounts.tokens[token_id])
 
 
-@rule(NoteTokenUse, session=False, grows=False)
+@rule(NoteTokenUse, session=False, grows=False, waits_for_upgrade=True)
 def note_token_use(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: NoteTokenUse
 ) -> Outcome:

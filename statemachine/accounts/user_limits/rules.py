@@ -17,7 +17,7 @@ from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-@rule(SetLimits, admin=True, by_token=True, step_up=False)
+@rule(SetLimits, admin=True, by_token=True, step_up=False, waits_for_upgrade=True)
 def set_limits(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetLimits) -> Outcome:
     """Replace all of a user's own limits. An unchanged value is a no-op and leaves no record."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

@@ -43,7 +43,7 @@ from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-@rule(AssignSeat, bulk=True, takes_dates=True)
+@rule(AssignSeat, bulk=True, takes_dates=True, waits_for_closures=True)
 def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command: AssignSeat) -> Outcome:
     """Assign a fixed desk to a person, and keep or cancel the conflicting bookings."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -72,7 +72,7 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return Outcome("ok", context.index, position, assignment)
 
 
-@rule(ImportAssignments, admin=True, bulk=True, takes_dates=True)
+@rule(ImportAssignments, admin=True, bulk=True, takes_dates=True, waits_for_closures=True)
 def import_assignments(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportAssignments
 ) -> Outcome:
@@ -110,7 +110,7 @@ def assignment_for(tables: Tables, user_id: str, space_id: str, assignment_id: s
     return assignment if allowed else None
 
 
-@rule(EndAssignment, grows=False)
+@rule(EndAssignment, grows=False, waits_for_closures=True)
 def end_assignment(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EndAssignment
 ) -> Outcome:
@@ -144,7 +144,7 @@ def end_assignment(
     return _outcome_of(tables, context, position, after)
 
 
-@rule(ReleaseDays, grows=False, attributed=False)
+@rule(ReleaseDays, grows=False, attributed=False, waits_for_closures=True)
 def release_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: ReleaseDays) -> Outcome:
     """Release dates of a fixed desk, and offer them to the waitlist. Dates outside the assignment are ignored."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -156,7 +156,7 @@ def release_days(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return _set_released(tables, context, actor_id, before, replace(before, released=released), (first, last))
 
 
-@rule(ReclaimDays, attributed=False, takes_dates=True)
+@rule(ReclaimDays, attributed=False, takes_dates=True, waits_for_closures=True)
 def reclaim_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: ReclaimDays) -> Outcome:
     """Reclaim the released dates in a range. Refuse if one is booked, or if the holder would break "one seat at a time"."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

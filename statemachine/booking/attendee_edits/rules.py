@@ -23,7 +23,7 @@ MAX_REMOVALS = 2 * MAX_ATTENDEES  # A request may name a person both by address 
 Lists = list[tuple[Booking, Invitations]]
 
 
-@rule(EditAttendees, attributed=False)
+@rule(EditAttendees, attributed=False, waits_for_closures=True)
 def edit_attendees(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EditAttendees
 ) -> Outcome:

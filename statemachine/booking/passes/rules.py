@@ -52,7 +52,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE
 
 
-@rule(AdjustPasses, bulk=True)
+@rule(AdjustPasses, bulk=True, waits_for_closures=True)
 def adjust_passes(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: AdjustPasses
 ) -> Outcome:
@@ -75,7 +75,7 @@ def adjust_passes(
     return _commit_line(transaction, result)
 
 
-@rule(StartPlan, bulk=True)
+@rule(StartPlan, bulk=True, waits_for_closures=True)
 def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, command: StartPlan) -> Outcome:
     """Start a monthly plan or change its amount, as staff of any space. Return the ledger line."""
     if not policies.tends_some_desk(tables, envelope.scope):
@@ -136,7 +136,7 @@ def _start_later(
     return outcome
 
 
-@rule(StopPlan, bulk=True)
+@rule(StopPlan, bulk=True, waits_for_closures=True)
 def stop_plan(tables: Tables, context: ApplyContext, envelope: Envelope, command: StopPlan) -> Outcome:
     """End a monthly plan, as staff of any space. Return the ledger line."""
     if not policies.tends_some_desk(tables, envelope.scope):
