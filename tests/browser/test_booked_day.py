@@ -86,8 +86,7 @@ async def test_leave_early_names_the_end_of_the_slot_after_a_move_during_it(cowo
     day = booking["starts_at"][:10]
     outage = {"starts_at": f"{day}T13:00:00+03:00", "ends_at": f"{day}T13:30:00+03:00"}
     assert (await node.patch(f"{HQ}/seats/A2", {"outages": [outage]}, await node.admin())).status == 200
-    await coworking.at("12:00")
-    await called(node, await node.admin(), f"/api/v1/bookings/{booking['id']}/checkin", {})
+    await coworking.arrive(booking)
     await coworking.at("13:40")
     await called(node, await node.admin(), f"/api/v1/bookings/{booking['id']}/move", {"seat_id": "A2"})
     page = await coworking.screen("bella", "mine")

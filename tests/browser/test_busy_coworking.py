@@ -1,10 +1,11 @@
 """Extending, moving, meetings, the front desk and the entrance, in a space in which the features meet."""
 
-from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.paths import BOOKINGS
 from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, TUESDAY, called, place, set_clock
 from tests.browser.pages import assert_accessible, row_action, unfold_dates
+from tests.browser.support.coworking import Coworking
 from tests.browser.support.dialogs import dialog, expect_no_dialog, press_in_dialog, submit_dialog
 from tests.browser.support.front_desk import act_on_booking
 from tests.browser.support.rooms import invite, room_cell
@@ -31,9 +32,10 @@ async def guests_of(coworking, booking_id):
 
 
 async def test_extend_reads_its_own_desk_beside_a_booth(coworking):
-    await coworking.book("carl", "A2", 10, 2)
-    await coworking.book("andy", "A1", 10, 2)
     await coworking.book("bella", "A1", 12, 2)
+    await coworking.arrive(
+        await coworking.book("carl", "A2", 10, 2), await coworking.book("andy", "A1", 10, 2)
+    )
     await coworking.at("11:20")
     taken = await coworking.screen("andy", "mine")
     await expect(taken.locator("[data-act=extend]")).to_be_disabled()
@@ -44,7 +46,6 @@ async def test_extend_reads_its_own_desk_beside_a_booth(coworking):
 
 
 async def test_booking_moved_to_a_later_time_offers_check_in_again(coworking):
-    await called(coworking.node, coworking.admin, f"{HQ}/checkin", {"grace_minutes": 15})
     booking = await coworking.book("carl", "A2", 10)
     await coworking.at("09:50")
     page = await coworking.screen("carl", "mine")
@@ -88,7 +89,8 @@ async def test_addition_to_all_dates_keeps_each_dates_guests(coworking):
     )
 
 
-async def test_room_taken_while_typing_is_replaced_and_both_results_are_shown(coworking):
+async def test_room_taken_while_typing_is_replaced_and_both_results_are_shown(node, open_page):
+    coworking = await Coworking(node, open_page).open(has_mail=False)
     page = await coworking.screen("carl", ROOMS)
     await room_cell(page, "R1", "14:00").click()
     await dialog(page).locator("[name=subject]").fill("Budget")
@@ -106,10 +108,11 @@ async def test_room_taken_while_typing_is_replaced_and_both_results_are_shown(co
 
 async def test_seated_person_moves_to_a_desk_that_was_taken_earlier(coworking):
     booking = await coworking.book("carl", "A1", 12, 4)
-    for login, seat, slots in (("andy", "A2", 1), ("bella", "A3", 1), ("clerk", "A0", 4), ("dina", "B1", 4)):
-        await coworking.book(login, seat, 12, slots)
+    others = (("andy", "A2", 1), ("bella", "A3", 1), ("clerk", "A0", 4), ("dina", "B1", 4))
+    await coworking.arrive(
+        booking, *[await coworking.book(login, seat, 12, slots) for login, seat, slots in others]
+    )
     await coworking.at("13:00")
-    await called(coworking.node, coworking.admin, f"{BOOKINGS}/{booking['id']}/checkin", {})
     await coworking.break_desk("A1")
     page = await coworking.screen("clerk", f"{DESK}&as=list")
     await act_on_booking(page, "carl", "move")
@@ -123,8 +126,8 @@ async def test_seated_person_moves_to_a_desk_that_was_taken_earlier(coworking):
 
 
 async def test_seated_person_without_a_free_desk_gets_no_dialog(coworking):
-    await coworking.book("carl", "R1", 12, 2)
     await coworking.book("andy", "R2", 13)
+    await coworking.arrive(await coworking.book("carl", "R1", 12, 2))
     await coworking.at("12:20")
     page = await coworking.screen("clerk", f"{DESK}&as=list")
     await act_on_booking(page, "carl", "move")
@@ -146,7 +149,6 @@ async def test_booking_kept_on_a_broken_desk_is_marked_and_the_desk_is_not_offer
 
 async def test_walk_in_booked_for_the_next_slot_is_checked_in(coworking):
     await coworking.set(policy={"passes_required": True, "desks_by_hour": True})
-    await called(coworking.node, coworking.admin, f"{HQ}/checkin", {"grace_minutes": 15})
     hours = {"user_id": coworking.bella_id, "unit": "desk_hour", "amount": 5}
     await called(coworking.node, coworking.admin, "/api/v1/admin/passes", hours)
     await coworking.at("10:50")
@@ -171,8 +173,9 @@ async def test_long_list_of_requests_is_folded(coworking):
 
 
 async def test_entrance_joins_consecutive_bookings_and_counts_only_desks(coworking, open_page):
-    for login, hour, slots in (("carl", 13, 1), ("andy", 14, 2), ("bella", 16, 2), ("carl", 19, 1)):
+    for login, hour, slots in (("andy", 14, 2), ("bella", 16, 2), ("carl", 19, 1)):
         await coworking.book(login, "A1", hour, slots)
+    await coworking.arrive(await coworking.book("carl", "A1", 13))
     await coworking.at("13:20")
     kiosk = await called(coworking.node, coworking.admin, "/api/v1/spaces/hq/kiosks", {"name": "Lobby"})
     page = await open_page("about:blank")

@@ -34,8 +34,9 @@ async def scanned(node: Node, open_page: OpenPage, seat: str, **options: Any) ->
 
 
 @pytest.mark.parametrize("language", ["en", pytest.param("ru", marks=pytest.mark.nightly)])
-async def test_qr_code_books_free_seat_with_one_tap(node: Node, open_page: OpenPage, language: str) -> None:
+async def test_qr_code_books_free_seat_with_one_tap(coworking, open_page: OpenPage, language: str) -> None:
     """After login, the user books the slot in progress and needs no separate check-in. Cancelling frees the seat again."""
+    node = coworking.node
     alice = await node.register("alice")
     node.replica.set_clock(NOW)
     page = await scanned(node, open_page, "A1", language=language)
@@ -56,7 +57,8 @@ async def test_qr_code_books_free_seat_with_one_tap(node: Node, open_page: OpenP
     assert node.replica.state.bookings.by_id[booking].status == "cancelled"
 
 
-async def test_booking_owner_checks_in_by_qr_code(node: Node, open_page: OpenPage) -> None:
+async def test_booking_owner_checks_in_by_qr_code(coworking, open_page: OpenPage) -> None:
+    node = coworking.node
     booking = await booked(node, await node.user(), "A2", MONDAY, 10)
     node.replica.set_clock(f"{MONDAY}T09:50:00+03:00")
     page = await scanned(node, open_page, "A2")

@@ -9,15 +9,19 @@ A tidy space hides the faults that appear where two features meet. So `hq` gets,
     R1  the room Oak, for four people
     R2  the room Pine, for eight people
     X1  a desk that is out of service on Monday and Tuesday
+
+`Coworking` adds people, a mail server and a check-in deadline.
 """
 
 from __future__ import annotations
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.support.accounts import create_clerk, id_of
+from tests.api.support.delivery import open_mail_sink
 from tests.api.support.passes import change_space
-from tests.api.support.paths import GROUPS, HQ, PASSES
+from tests.api.support.paths import BOOKINGS, GROUPS, HQ, NOTIFICATIONS, PASSES, USERS
 from tests.api.support.responses import expect_ok
+from tests.api.support.staff_lists import present_code
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, set_clock
 from tests.browser.pages import goto_as
@@ -34,6 +38,9 @@ SEATS = [
 BOARD = {"zone": "Board", "groups": ["execs"]}
 LOUNGE = {"zone": "Lounge", "groups": [], "passes_required": True}
 OUTAGE = {"starts_at": f"{MONDAY}T08:00:00+03:00", "ends_at": f"{TUESDAY}T22:00:00+03:00"}
+LONG_ADDRESS = "dina.kuznetsova-rozhdestvenskaya@accounting.example.org"
+LAST_DAY = "2026-11-30"
+GRACE_MINUTES = 15
 
 
 async def furnish(node: Node) -> None:
@@ -48,12 +55,16 @@ async def furnish(node: Node) -> None:
 
 
 class Coworking:
-    """The furnished space with a clerk. Bella is in Execs and has passes. Her assistant Andy has neither."""
+    """The furnished space with a clerk, a mail server, and a check-in deadline of `GRACE_MINUTES`.
+
+    Bella is in Execs and has passes. Her assistant Andy has neither. Dina has confirmed `LONG_ADDRESS`. Frida,
+    who has the fixed desk, leaves after `LAST_DAY`.
+    """
 
     def __init__(self, node: Node, open_page) -> None:
         self.node, self._open_page = node, open_page
 
-    async def open(self) -> Coworking:
+    async def open(self, *, has_mail: bool = True) -> Coworking:
         node = self.node
         await furnish(node)
         await create_clerk(node)
@@ -64,13 +75,31 @@ class Coworking:
         await called(node, self.admin, f"{GROUPS}/execs/members", {"add": [self.bella_id]})
         await called(node, self.admin, PASSES, {"user_id": self.bella_id, "unit": "day", "amount": 6})
         assert (await node.put("/api/v1/me/deputies", {"logins": ["andy"]}, bella)).status == 204
+        await called(node, self.admin, f"{HQ}/checkin", {"grace_minutes": GRACE_MINUTES})
+        self.frida_id = await id_of(node, await self.token("frida"))
+        await called(node, self.admin, f"{USERS}/{self.frida_id}/last-day", {"last_day": LAST_DAY})
+        if has_mail:
+            await open_mail_sink(node)
+            await self._confirm_address("dina", LONG_ADDRESS)
         return self
+
+    async def _confirm_address(self, login: str, address: str) -> None:
+        node, token = self.node, await self.token(login)
+        await expect_ok(await node.put(NOTIFICATIONS, {"address": address, "language": "en"}, token))
+        await called(node, token, f"{NOTIFICATIONS}/confirm", {"code": present_code(node, login, address)})
 
     async def token(self, login: str) -> str:
         return (await self.node.tokens(login))["access_token"]
 
     async def book(self, login: str, seat: str, hour: int, slots: int = 1, day: str = MONDAY) -> dict:
         return await booked(self.node, await self.token(login), seat, day, hour, slots)
+
+    async def arrive(self, *bookings: dict) -> None:
+        """Set the clock to the start of these bookings, and check them in, so that they are not released."""
+        self.node.replica.set_clock(bookings[0]["starts_at"])
+        self.admin = await self.node.admin()
+        for booking in bookings:
+            await called(self.node, self.admin, f"{BOOKINGS}/{booking['id']}/checkin")
 
     async def set(self, **rules) -> None:
         await change_space(self, "", rules)
