@@ -13,6 +13,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.imports import stored_places
 from deskraft.api.imports.directory import Directory
+from deskraft.api.imports.former_places import is_ended_desk
 from deskraft.api.imports.plans import Ledger, Plan, reason_to_skip
 from deskraft.api.imports.reader.errors import shortened
 from deskraft.api.imports.reader.table import Row
@@ -116,11 +117,15 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
             raise row.error("until", "ends-before-start", "the last date is before the first")
         released = days.within(_released(row), max(first, today), last)
         new = NewAssignment(uuid7(now_ms), space.id, seat_id, user.id, first, last, _weekdays(row), released)
+        terms = first, last, new.weekdays
+        same = next((old for old in stored if (old.first_day, old.last_day, old.weekdays) == terms), None)
+        if same is None and is_ended_desk(state, row, new, now_ms):
+            ledger.second_desks.listed.update(assignment.id for assignment in stored)
+            if ledger.skip_changed(row):
+                return
         if _meets_outage(state, space, new, now_ms):
             detail = f"{row.get('seat')} is out of service on some of these dates; its holder will be told"
             ledger.warn(row, "seat", "desk-out-of-service", detail)
-        terms = first, last, new.weekdays
-        same = next((old for old in stored if (old.first_day, old.last_day, old.weekdays) == terms), None)
         if same is None:
             stored_places.check_assignment(state, row, ledger.second_desks, new, today, now_ms)
             _check_bookings(state, row, new, checked_seats, now_ms)

@@ -23,6 +23,7 @@ from deskraft.api.core.views.serializers import Status
 from deskraft.api.imports import attendees, stored_places, whole_days
 from deskraft.api.imports.booking_warnings import NAME_FIELDS, check_corrections, check_names
 from deskraft.api.imports.directory import Directory, user_by_address
+from deskraft.api.imports.former_places import Place
 from deskraft.api.imports.plans import Ledger, Plan
 from deskraft.api.imports.reader.durations import duration_of
 from deskraft.api.imports.reader.errors import LineError, shortened
@@ -30,7 +31,7 @@ from deskraft.api.imports.reader.table import Row, tidy
 from deskraft.api.imports.reader.times import Clock, parse, split_range
 from deskraft.api.imports.reader.vocabulary import meaning
 from deskraft.api.imports.stored_places import local_text
-from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.accounts.users.model import ERASED, User
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.prices import Tariff
@@ -383,8 +384,9 @@ def _is_past_in_any_reading(row: Row, now_ms: int) -> bool:
 def _booking(
     state: State, row: Row, directory: Directory, starts: datetime, ledger: Ledger, now_ms: int
 ) -> tuple[BookFor, ImportedMeeting | None] | None:
-    """Return the row's booking command and meeting, or None if the booking already exists. An existing booking may be off the
-    current slot grid or on a retired seat.
+    """Return the row's booking command and meeting, or None if the booking exists or has existed.
+
+    Such a booking may be off the current slot grid or on a retired seat.
     """
     space = directory.space(state, row)
     start_cell = cell_of(space, row, "starts", starts)
@@ -406,6 +408,9 @@ def _booking(
         ledger.settled.append(RowView(row.line, UNCHANGED, values))
         ledger.as_guests += bool(guest)
         return None
+    place = space.id, seat_id, start_cell, end_cell
+    if is_skipped_as_changed(state, row, directory, ledger, place, user):
+        return None
     # The `created` cell is used only if the start date has no year.
     if parse(row.get("starts") or row.get("date")):
         ledger.ignore(row, "created")
@@ -413,7 +418,6 @@ def _booking(
     slots = _slots(space, row, start_cell, end_cell)
     booking_id = uuid7(now_ms)
     user_id = user.id if user else ""
-    place = space.id, seat_id, start_cell, end_cell
     stored_places.check_booking(state, row, ledger.second_desks, user_id, place, now_ms)
     is_room = state.spaces.is_room(space.id, seat_id)
     meeting = attendees.read(state, row, directory, ledger, booking_id, user_id, is_room=is_room)
@@ -443,16 +447,31 @@ def stored_booking(
     """Return the live booking with exactly this seat and time that belongs to the row's person, matched by account or by name."""
     for booking_id in state.bookings.live_by_seat.get(seat, {}).get(start_cell // CELLS_PER_DAY, ()):
         booking = state.bookings.by_id[booking_id]
-        if (booking.start_cell, booking.end_cell) != (start_cell, end_cell):
-            continue
-        if user is not None and booking.user_id == user.id:
-            return booking
-        details = state.bookings.details_of(booking)
-        owner = state.accounts.users.get(booking.user_id)
-        known_as = (
-            (details and details.guest) or (owner and not row.get("guest") and owner.display_name) or ""
-        )
-        name = row.get("guest") or row.get("who") or row.get("email") or row.get("creator")
-        is_same = not row.get("login") and tidy(known_as).split() == name[:MAX_GUEST_CHARS].split()
-        return booking if is_same else None
+        if (booking.start_cell, booking.end_cell) == (start_cell, end_cell):
+            return booking if _names_owner(state, row, user, booking) else None
     return None
+
+
+def is_skipped_as_changed(
+    state: State, row: Row, directory: Directory, ledger: Ledger, place: Place, user: User | None
+) -> bool:
+    """Skip the row if its person's booking of this place was cancelled, moved or ended.
+
+    Return whether the row is skipped.
+    """
+    for booking in directory.former_bookings.at(place):
+        # The name of a guest or of a deleted member is no longer stored.
+        if _names_owner(state, row, user, booking) or (user is None and booking.user_id == ERASED):
+            ledger.second_desks.listed.add(booking.id)
+            return ledger.skip_changed(row)
+    return False
+
+
+def _names_owner(state: State, row: Row, user: User | None, booking: Booking) -> bool:
+    if user is not None and booking.user_id == user.id:
+        return True
+    details = state.bookings.details_of(booking)
+    owner = state.accounts.users.get(booking.user_id)
+    known_as = (details and details.guest) or (owner and not row.get("guest") and owner.display_name) or ""
+    name = row.get("guest") or row.get("who") or row.get("email") or row.get("creator")
+    return not row.get("login") and tidy(known_as).split() == name[:MAX_GUEST_CHARS].split()

@@ -11,6 +11,7 @@ from deskraft.api.imports.booking_warnings import NAME_FIELDS, check_corrections
 from deskraft.api.imports.bookings import (
     cell_of,
     end_cell_of,
+    is_skipped_as_changed,
     note_of,
     owner_of,
     stored_booking,
@@ -32,9 +33,10 @@ from deskraft.statemachine.state import State
 
 def past_booking(
     state: State, row: Row, directory: Directory, starts: datetime, ledger: Ledger, now_ms: int
-) -> tuple[PastBooking, bool]:
-    """Return the row's past booking and whether the state already contains it. A row that names no person becomes an anonymous
-    booking. Raises `LineError`.
+) -> tuple[PastBooking, bool] | None:
+    """Return the row's past booking and whether the state already contains it, or None if the row is skipped.
+
+    A row that names no person becomes an anonymous booking. Raises `LineError`.
     """
     space = directory.space(state, row)
     start_cell = cell_of(space, row, "starts", starts)
@@ -54,13 +56,17 @@ def past_booking(
     )  # fmt: skip
     check_names(state, row, directory, ledger, user, guest)
     stored = stored_booking(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row)
+    is_there = stored is not None or past_bookings.is_there(state, past)
+    place = space.id, seat_id, start_cell, end_cell
+    if not is_there and is_skipped_as_changed(state, row, directory, ledger, place, user):
+        return None
     if stored is not None:
         check_corrections(state, row, directory, ledger, stored, past.note)
     else:
         ledger.match_metadata(checked_in="no")
         if past.created_at_ms == start_cell * CELL_MS:
             ledger.ignore(row, "created")
-    return past, stored is not None or past_bookings.is_there(state, past)
+    return past, is_there
 
 
 def _past_owner(state: State, row: Row, directory: Directory, ledger: Ledger) -> tuple[User | None, str]:

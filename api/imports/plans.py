@@ -24,7 +24,7 @@ from deskraft.statemachine.imports.model import ImportCommand, Imported
 from deskraft.statemachine.imports.rules import ADDED, CHANGED, UNCHANGED
 from deskraft.statemachine.state import State
 from deskraft.wire.problems import LineView, ReadingView
-from deskraft.wire.tables import ImportView, RowView
+from deskraft.wire.tables import CHANGED_SINCE, IMPORT_AGAIN, ImportView, RowView
 
 MAX_LINES_SHOWN = 100  # The most errors, and the most warnings, listed in an import's response.
 MAX_ROWS_SHOWN = 20  # The most rows listed per action in an import's preview.
@@ -84,10 +84,26 @@ class Ledger:
     def skip(self, row: Row, reason: str) -> None:
         """Record the row as skipped. The report shows its cells as they appear in the file."""
         values = {name: shortened(text) for name, text in row.cells.items() if text}
-        self.settled.append(RowView(row.line, SKIPPED, values, reason))
-        if reason not in (*_OUT_OF_SCOPE, "heading"):  # A heading row already has its own warning.
-            self.omissions.add("rows-skipped", row.line, " | ".join(values.values()), topic=reason)
+        self.add_skipped(row.line, values, reason)
         self._accounted = row.metadata
+
+    def add_skipped(self, line: int, values: dict[str, str], reason: str) -> None:
+        """Record a skipped line with these values, and its warning."""
+        self.settled.append(RowView(line, SKIPPED, values, reason))
+        if reason == CHANGED_SINCE:
+            self.omissions.add(reason, line, " | ".join(values.values()))
+        elif reason not in (*_OUT_OF_SCOPE, "heading"):  # A heading row already has its own warning.
+            self.omissions.add("rows-skipped", line, " | ".join(values.values()), topic=reason)
+
+    def skip_changed(self, row: Row) -> bool:
+        """Skip a row whose record was cancelled, moved or ended, unless the answer imports it all the same.
+
+        Return whether the row is skipped.
+        """
+        is_skipped = row.answer(CHANGED_SINCE) != IMPORT_AGAIN
+        if is_skipped:
+            self.skip(row, CHANGED_SINCE)
+        return is_skipped
 
     def match_metadata(self, **stored: str) -> None:
         """Set the metadata of the stored record that the current row matches. Metadata cells with the same values cause no
@@ -185,7 +201,7 @@ class Ledger:
             True, table.row_count, result.added, result.changed, unchanged, len(self._skipped()), self.as_guests,
             first_lines([*self.errors, *self.refusals(result)]), table.reading(), first_rows([*checked, *self.settled]),
             all_warnings(table, self.warnings, self.omissions),
-            new_groups=list(self.new_groups.values()),
+            new_groups=list(self.new_groups.values()), skipped_by_reason=self._skipped_by_reason(),
         )  # fmt: skip
 
     def report(self, table: Table, result: Imported) -> ImportView:
@@ -197,11 +213,14 @@ class Ledger:
         return ImportView(
             False, table.row_count, result.added, result.changed, unchanged, len(skipped), self.as_guests, [],
             table.reading(), first_rows(skipped), all_warnings(table, self.warnings, self.omissions),
-            new_groups=list(self.new_groups.values()),
+            new_groups=list(self.new_groups.values()), skipped_by_reason=self._skipped_by_reason(),
         )  # fmt: skip
 
     def _skipped(self) -> list[RowView]:
         return [row for row in self.settled if row.action == SKIPPED]
+
+    def _skipped_by_reason(self) -> dict[str, int]:
+        return dict(Counter(row.reason for row in self._skipped()))
 
 
 @dataclass

@@ -24,6 +24,7 @@ from deskraft.api.imports import attendees, history
 from deskraft.api.imports.booking_warnings import NOT_CHANGED, has_other_note
 from deskraft.api.imports.bookings import plan_bookings
 from deskraft.api.imports.directory import Directory
+from deskraft.api.imports.former_places import former_versions
 from deskraft.api.imports.last_days import LastDays
 from deskraft.api.imports.paused_emails import PausedEmails
 from deskraft.api.imports.people import StaffList
@@ -47,7 +48,7 @@ from deskraft.api.imports.stored_places import SecondDesks
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.node.replica import Replica
 from deskraft.statemachine.booking.assignments.model import ImportAssignments
-from deskraft.statemachine.booking.bookings.model import LIVE
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.bookings.placement import end_of
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
@@ -72,7 +73,7 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import seat_name
 from deskraft.statemachine.versions import SINCE
 from deskraft.wire.problems import LineView, ReadingView
-from deskraft.wire.tables import ImportView, RowView
+from deskraft.wire.tables import CHANGED_SINCE, IMPORT_AGAIN, ImportView, RowView
 
 PAUSE_SECONDS = 0.001  # Sleep between two batches of import rows, so that other threads can acquire the GIL.
 # An import that would block a larger share of the imported people needs confirmation.
@@ -106,7 +107,9 @@ def fits_one_entry(command: ImportCommand | ImportAssignments) -> bool:
 
 
 class Review:
-    """Validates one import file. Call `check_rows`, `compare_with_archive` and `finish`, in this order. If `errors` is then
+    """Validates one import file.
+
+    Call `prepare`, `check_rows`, `compare_with_archive` and `finish`, in this order. If `errors` is then
     empty, `entries` can be applied.
     """
 
@@ -124,6 +127,7 @@ class Review:
         self.what = what
         self._with_history = with_history
         self._paid = paid
+        self._skips_changed = True
         self._extra_rows = 0
         self._directory = Directory(space_id)
         self.checked_at = replica.state.archive.mark.imports
@@ -150,6 +154,11 @@ class Review:
         # Index of the file's bookings for overlap checks, keyed by seat and then by each UTC day that they overlap.
         self._places: dict[str, dict[int, tuple[Entry, ...]]] = {}
 
+    async def prepare(self) -> None:
+        """Read what the rows are compared with. Raises UnavailableError, after which it can be retried."""
+        if self.what == "bookings":
+            await self._directory.former_bookings.load(self._replica)
+
     async def check_rows(
         self,
         table: Table,
@@ -162,6 +171,7 @@ class Review:
         check = {"people": self._check_people, "seats": self._check_seats, "bookings": self._check_bookings}[
             self.what
         ]
+        self._skips_changed = table.options.answers.get(CHANGED_SINCE) != IMPORT_AGAIN
         if self.what == "people":
             if self._staff_options.sync and self._replica.state.version < SINCE["Listing"]:
                 raise ApiError("not-yet", "A staff list can be synchronised once all nodes are upgraded.")
@@ -187,9 +197,7 @@ class Review:
         archive = self._replica.state.archive
         seen = 0
         ranges = {
-            space_id: (first - MAX_BOOKING_CELLS, end)
-            for space_id, (first, end) in self._spans.items()
-            if first < archive.mark.used_until_cell
+            space_id: (first - MAX_BOOKING_CELLS, end) for space_id, (first, end) in self._spans.items()
         }
         if not ranges:
             return True
@@ -197,23 +205,36 @@ class Review:
             seen += len(bookings)
             if max_rows is not None and seen > max_rows:
                 return False
-            for stored in (booking for booking in bookings if booking.status in LIVE):
-                seat = seat_name(stored.space_id, stored.seat_id)
-                for entry in self._overlapping(seat, stored.start_cell, stored.end_cell):
-                    if isinstance(entry.item, PastBooking):
-                        is_same = past_bookings.is_same(self._replica.state, entry.item, stored)
-                        entry.action = UNCHANGED if is_same else "seat-taken"
-                        if (
-                            is_same
-                            and entry.item.note
-                            and has_other_note(self._replica.state, stored, entry.item.note)
-                        ):
-                            self.warnings.append(
-                                LineView(
-                                    entry.line, "booking-not-changed", f"{NOT_CHANGED}: its note differs"
-                                )
-                            )
+            for stored in bookings:
+                if stored.status in LIVE:
+                    self._compare_with_live(stored)
+                if self._skips_changed:
+                    self._compare_with_former(stored)
         return True
+
+    def _compare_with_live(self, stored: Booking) -> None:
+        state = self._replica.state
+        for entry, past in self._past_overlapping(stored):
+            if past_bookings.is_same(state, past, stored):
+                entry.action = UNCHANGED
+                if past.note and has_other_note(state, stored, past.note):
+                    detail = f"{NOT_CHANGED}: its note differs"
+                    self.warnings.append(LineView(entry.line, "booking-not-changed", detail))
+            elif entry.action != CHANGED_SINCE:
+                entry.action = "seat-taken"
+
+    def _compare_with_former(self, stored: Booking) -> None:
+        state = self._replica.state
+        for former in former_versions(state, stored):
+            for entry, past in self._past_overlapping(former):
+                if entry.action != UNCHANGED and past_bookings.is_same(state, past, former):
+                    entry.action = CHANGED_SINCE
+
+    def _past_overlapping(self, stored: Booking) -> Iterator[tuple[Entry, PastBooking]]:
+        seat = seat_name(stored.space_id, stored.seat_id)
+        for entry in self._overlapping(seat, stored.start_cell, stored.end_cell):
+            if isinstance(entry.item, PastBooking):
+                yield entry, entry.item
 
     async def finish(self) -> None:
         """Add the past bookings to the counts and the report, now that their results are final."""
@@ -224,6 +245,13 @@ class Review:
             past = entry.item
             state = self._replica.state
             assert isinstance(past, PastBooking)
+            if entry.action == CHANGED_SINCE:
+                values = history.values_of(state, past, now_ms)
+                skipped = Ledger()
+                skipped.add_skipped(entry.line, values, CHANGED_SINCE)
+                self._account(skipped, [])
+                self._trim()
+                continue
             if not self._count(entry.line, entry.action):
                 self._trim()
                 continue
@@ -402,7 +430,10 @@ class Review:
         now_ms = self._replica.now_ms()
 
         def take_past(row: Row, starts: datetime, ledger: Ledger) -> None:
-            past, is_there = history.past_booking(state, row, self._directory, starts, ledger, now_ms)
+            planned = history.past_booking(state, row, self._directory, starts, ledger, now_ms)
+            if planned is None:
+                return
+            past, is_there = planned
             action = UNCHANGED if is_there else past_bookings.refusal_of(state, now_ms, past) or ADDED
             entry = Entry(row.line, past, past.start_cell, past.end_cell, action)
             if action == ADDED and past_bookings.keeps_attendees(state, past, now_ms):
@@ -411,7 +442,8 @@ class Review:
                     state, row, self._directory, ledger, past.booking_id, past.user_id, is_room=is_room
                 )
             ledger.as_guests += bool(past.guest)
-            if action != ADDED or self._claim(seat_name(past.space_id, past.seat_id), entry):
+            seat = seat_name(past.space_id, past.seat_id)
+            if action not in (ADDED, "seat-taken") or self._claim(seat, entry):
                 self._past.append(entry)
                 first, end = self._spans.get(past.space_id, (past.start_cell, past.end_cell))
                 self._spans[past.space_id] = min(first, past.start_cell), max(end, past.end_cell)

@@ -111,6 +111,8 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         return await _reviewed(context, body, table, rows, staff_options, dry_run=dry_run)
     now_ms = context.services.replica.now_ms()
     directory = Directory(body.space_id)
+    if body.what == "bookings":
+        await directory.former_bookings.load(context.services.replica)
     plans = [_with_questions(await _in_turns(context, body, rows, directory, now_ms), table)]
     if dry_run:
         actions = check_rows(context, plans[0].command)
@@ -120,7 +122,9 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     def command(state: State) -> ImportCommand | ImportAssignments:
         nonlocal fresh
         if not fresh:
-            plans[0] = _with_questions(_plan(state, body, rows, Directory(body.space_id), now_ms), table)
+            renewed = Directory(body.space_id)
+            renewed.former_bookings = directory.former_bookings
+            plans[0] = _with_questions(_plan(state, body, rows, renewed, now_ms), table)
         fresh = False
         if plans[0].ledger.errors:
             raise TableRefusedError(plans[0].ledger.errors, table.reading())
@@ -158,6 +162,7 @@ async def _reviewed(
             paid=body.paid,
             staff_options=staff_options,
         )
+        await review.prepare()
         await review.check_rows(table, lambda: batches)
         if not await review.compare_with_archive(MAX_ARCHIVED_COMPARED):
             detail = "the archive has too many bookings of these dates for one request: send the file as an import job"

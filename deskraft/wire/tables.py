@@ -10,6 +10,10 @@ from deskraft.wire.fields import known
 from deskraft.wire.problems import LineView, ReadingView
 
 KEEP_BOTH = "both"  # The answer that lets a member keep a stored desk beside an imported one.
+# The reason, warning and question of rows whose booking or fixed desk was cancelled, moved or ended.
+CHANGED_SINCE = "changed-since"
+IMPORT_AGAIN = "again"  # The answer that imports those rows all the same.
+LOWER_SOLD = "lower"  # The answer that lets a row take away passes that were sold.
 
 
 class RowView(Struct, frozen=True):
@@ -22,7 +26,7 @@ class RowView(Struct, frozen=True):
         str,
         Meta(
             description="Why the row has no effect: `past`, `total`, `repeated`, `other-space`, `guest`, `system`, `leaver`, `held`, "
-            "`same-name`, or a booking's status."
+            "`same-name`, `changed-since`, or a booking's status."
         ),
     ] = ""
     before: Annotated[dict[str, str], Meta(description="The present values of the fields that change.")] = {}
@@ -63,7 +67,7 @@ class ImportView(Struct, frozen=True):
     ] = 0
     skipped_by_reason: Annotated[
         dict[str, int],
-        Meta(description="For people and history: the number of skipped rows for each `reason`."),
+        Meta(description="The number of skipped rows for each `reason`."),
     ] = {}
     held: Annotated[
         list[LineView],

@@ -221,6 +221,7 @@ class Job:
         """
         table = file.table
         reading = file.reading
+        await _patiently(review.prepare)
         await review.check_rows(table, file.batches, self._count)
         await _patiently(review.compare_with_archive)
         await review.finish()

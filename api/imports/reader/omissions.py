@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from deskraft.api.imports.reader.errors import shortened
 from deskraft.wire.problems import LineView
+from deskraft.wire.tables import CHANGED_SINCE, IMPORT_AGAIN
 
 MAX_CELLS_QUOTED = 20  # The most cells that one import warning quotes.
 
@@ -16,6 +18,7 @@ _DETAILS = {
     "cells-ignored": "these cells have no effect",
     "title-ignored": "the lines above the header are not imported",
     "rows-skipped": "rows are skipped ({topic})",
+    CHANGED_SINCE: "these rows are skipped, because what they name was cancelled, moved or ended",
     "hidden-rows": "rows that the sheet hides or strikes out are read like the others",
     "letters-lost": 'the export has turned letters into "?", so export the list again as UTF-8',
     "login-as-guest": "these logins have no account, so their past bookings are stored as guest bookings",
@@ -66,4 +69,7 @@ class Omissions(Struct):
                 # The page shows only the value, which must have both ids in full.
                 value = group.topic
             detail = f"{_DETAILS[group.code].format(topic=group.topic)}: {cells}"
-            yield LineView(group.quoted[0][0], group.code, detail, value, group.column)
+            warning = LineView(group.quoted[0][0], group.code, detail, value, group.column)
+            if group.code == CHANGED_SINCE:
+                warning = replace(warning, question=CHANGED_SINCE, choices=["skip", IMPORT_AGAIN])
+            yield warning

@@ -214,15 +214,16 @@ async def test_exported_bookings_can_be_imported_as_paid(office):
     table = await (await office.node.get(f"{EXPORT}?what=bookings", office.admin)).text()
     for path in paths:
         await office.post(path + "/cancel", token=office.alice)
-    await import_table(office.node, "passes", "login,amount\nalice,1")
-    view = await import_table(office.node, "bookings", table, dry=True)
+    await import_table(office.node, "passes", "login,amount\nalice,1", answers={"sold-passes": "lower"})
+    again = {"changed-since": "again"}
+    view = await import_table(office.node, "bookings", table, dry=True, answers=again)
     assert column_errors(view["lines"]) == [(3, "no-pass", "")] and (
         2,
         "passes-charged",
         "",
     ) in column_errors(view["warnings"])
     assert (
-        (await import_table(office.node, "bookings", table, paid=True))["added"],
+        (await import_table(office.node, "bookings", table, paid=True, answers=again))["added"],
         await office.left(),
     ) == (2, 1)
     booking = (await office.get(f"{BOOKINGS}?status=confirmed"))["items"][0]

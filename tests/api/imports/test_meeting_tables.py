@@ -59,7 +59,7 @@ async def test_attendees_survive_export_and_import_and_no_guest_is_emailed(room_
     for path in paths:
         await expect_ok(await node.post(f"{path}/cancel", None, room_office.alice))
     await mails()
-    result = await send(room_office, text)
+    result = await send(room_office, text, answers={"changed-since": "again"})
     assert result["added"] == 2
     assert [each["column"] for each in result["warnings"]] == ["created_at", "id"], (
         "the new bookings have their own"

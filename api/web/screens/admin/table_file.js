@@ -19,9 +19,12 @@ const COUNTS = [
   "system",
   "leaver",
   "held",
+  "changed-since",
   "emails_paused",
 ];
 const CHARGED = ["no-pass", "passes-charged"];
+// The warnings of these questions are listed, so the question itself has only a label.
+const LABELS = { "spent-passes": "file.spentPasses", "changed-since": "file.changedSince" };
 const FLAGS = ["blocked", "retired"];
 
 const fieldName = (name) => (knows(`admin.column.${name}`) ? t(`column.${name}`) : name);
@@ -45,7 +48,7 @@ function lineText({ code, value, detail }) {
 }
 
 function questionText(line) {
-  if (line.question === "spent-passes") return t("file.spentPasses");
+  if (line.question in LABELS) return t(LABELS[line.question]);
   if (["encoding", "plain-unit"].includes(line.question)) return lineText(line);
   return `${placeOf(line)}: ${lineText(line)}`;
 }
@@ -96,7 +99,7 @@ export class TableFile {
   report({ lines = [], warnings = [], held = [], preview = [], reading = null, ...found }, offer) {
     const done = found.dry_run === false;
     const errors = lines.filter((line) => !line.question);
-    const notes = warnings.filter((line) => done || !line.question || line.question === "spent-passes");
+    const notes = warnings.filter((line) => done || !line.question || line.question in LABELS);
     const waiting = held.filter((line) => done || !line.question);
     for (const line of [...lines, ...held, ...warnings].reverse())
       if (line.question) this.questions.set(line.question, { ...line, blocks: !warnings.includes(line) });

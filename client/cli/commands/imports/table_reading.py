@@ -16,14 +16,21 @@ from deskraft.client.admin.table_files import ReadOptions
 from deskraft.client.cli import context, terminal
 from deskraft.client.private_files import write_private
 from deskraft.wire.problems import LineView, ReadingView
-from deskraft.wire.tables import KEEP_BOTH, ImportView, RowView
+from deskraft.wire.tables import CHANGED_SINCE, IMPORT_AGAIN, KEEP_BOTH, LOWER_SOLD, ImportView, RowView
 
 AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 
 _DELIMITERS = {",": "commas", ";": "semicolons", "\t": "tabs", "|": "vertical bars"}
 _ORDERS = {"dmy": "day, month, year", "mdy": "month, day, year", "ymd": "year, month, day"}
 _ACTIONS = {"added": "add", "changed": "change", "unchanged": "same", "skipped": "skip", "left": "block"}
-_NOT_STAFF = {"guest": "outside guests", "system": "system accounts", "leaver": "leavers without an account"}
+_COUNTED_REASONS = {
+    "guest": "outside guests",
+    "system": "system accounts",
+    "leaver": "leavers without an account",
+    CHANGED_SINCE: "cancelled, moved or ended since",
+}
+# These answers overrule a safeguard, so they hold for one import only.
+_UNSAVED_CHOICES = ("block", KEEP_BOTH, IMPORT_AGAIN, LOWER_SOLD)
 _NEXT = {
     "column-missing": "Map a column with --column HEADING=FIELD.",
     "ambiguous-date": "State the order with --date-order dmy or --date-order mdy.",
@@ -99,11 +106,10 @@ def with_saved_answers(options: ReadOptions, file: Path | None) -> ReadOptions:
     try:
         data = file.read_bytes() if file.exists() else b"{}"
         saved = msgspec.json.decode(data.removeprefix(BOM_UTF8), type=dict[str, str])
-        # An answer that blocks or unblocks many people, or keeps second desks, holds for one import only.
         lasting = saved | {
             question: choice
             for question, choice in options.answers.items()
-            if choice not in ("block", KEEP_BOTH) and not question.startswith("returners-")
+            if choice not in _UNSAVED_CHOICES and not question.startswith("returners-")
         }
         if lasting != saved:
             write_private(file, msgspec.json.format(msgspec.json.encode(lasting), indent=2) + b"\n")
@@ -239,7 +245,7 @@ def summary(found: ImportView, *, of_people: bool = False) -> list[str]:
     if found.skipped:
         kinds = [
             f"{name}: {count}"
-            for reason, name in _NOT_STAFF.items()
+            for reason, name in _COUNTED_REASONS.items()
             if (count := found.skipped_by_reason.get(reason))
         ]
         skipped = f"{found.skipped} {would}skipped"

@@ -89,6 +89,13 @@ async def test_import_warns_when_it_adds_to_a_plan(office):
     assert await office.left() == 52
 
 
+async def test_rest_of_a_month_and_a_pack_before_a_plan_starts_cause_no_warning(office):
+    await office.grant(40, unit="desk_hour", repeat="monthly", starts_on=office.day(10))
+    for last_day, warnings in (office.day(9), []), (office.day(10), ["adds-to-plan"] * 2):
+        table = f"Login,Desk hours,Valid until\nalice,25,{last_day}\nalice,5,"
+        assert (await preview(office, table))[1] == warnings
+
+
 @pytest.mark.parametrize(("seat_id", "unit"), [("A1", "desk_hour"), ("B1", "room_hour")])
 async def test_unnamed_unit_follows_the_seats_of_the_only_zone_that_costs_passes(office, seat_id, unit):
     await change_space(office, f"/seats/{seat_id}", {"zone": "Paid"})

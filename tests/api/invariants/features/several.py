@@ -157,7 +157,8 @@ class Several(Machine):
         # The import skips rows that have already started.
         ahead = [each for each in wishes if each.place.start > self.model.now]
         grantable = all(self._grantable(ahead))
-        body = {"what": "bookings", "csv": "\n".join(lines), "answers": {"second-desk": "both"}}
+        answers = {"second-desk": "both", "changed-since": "again"}
+        body = {"what": "bookings", "csv": "\n".join(lines), "answers": answers}
         answer = self.call(ADMIN, "POST", "admin/import", body)
         ids = [each.id for each in self.cluster.bookings() if each.id not in self.model.bookings]
         self.require(not grantable or len(ids) >= len(ahead), Invariant.MANUAL, "not-imported", answer.body)

@@ -1,0 +1,86 @@
+"""Finds the bookings and fixed desks that were cancelled, moved or ended.
+
+A row that names one of them is skipped, so that importing a file again undoes nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.imports.reader.table import Row
+from deskraft.node.replica import Replica
+from deskraft.statemachine.booking.assignments.model import NewAssignment
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.state import State
+
+Place = tuple[str, str, int, int]  # A space id, a seat id, and the first and the end cell.
+
+_BOOKINGS_A_TURN = 2_000
+
+
+class FormerBookings:
+    """Bookings by the seats and times that they have had, and no longer hold."""
+
+    def __init__(self) -> None:
+        self._by_place: dict[Place, dict[str, Booking]] = {}
+
+    async def load(self, replica: Replica) -> None:
+        """Read the state's bookings, and the archived ones whose date is still to come.
+
+        The archive is read last, so a booking that is archived meanwhile is not missed. Raises
+        UnavailableError, after which the call can be retried.
+        """
+        state = replica.state
+        async for booking_ids in paced(state.bookings.ids.view().runs(_BOOKINGS_A_TURN), 1):
+            for booking in filter(None, map(state.bookings.by_id.get, booking_ids)):
+                self._add(state, booking)
+        coming = dict.fromkeys(state.spaces.by_id, (replica.now_ms() // CELL_MS, MAX_CELL))
+        async for bookings in replica.archive.beginning_in(state.archive.view(), coming):
+            for booking in bookings:
+                self._add(state, booking)
+
+    def at(self, place: Place) -> Iterator[Booking]:
+        """Yield a booking of each person who had this seat and time."""
+        yield from self._by_place.get(place, {}).values()
+
+    def _add(self, state: State, booking: Booking) -> None:
+        for former in former_versions(state, booking):
+            details = state.bookings.details_of(booking)
+            person = (details and details.guest) or booking.user_id
+            self._by_place.setdefault(_place_of(former), {})[person] = former
+
+
+def former_versions(state: State, booking: Booking) -> list[Booking]:
+    """Return the booking at each seat and time that it has had, and no longer holds."""
+    steps = state.bookings.history_of(booking)
+    if booking.status in LIVE and not steps:
+        return []
+    places = {(step.space_id, step.seat_id, step.start_cell, step.end_cell) for step in steps}
+    if booking.status in LIVE:
+        places.discard(_place_of(booking))
+    else:
+        places.add(_place_of(booking))
+    return [
+        replace(booking, space_id=space_id, seat_id=seat_id, start_cell=start_cell, end_cell=end_cell)
+        for space_id, seat_id, start_cell, end_cell in places
+    ]
+
+
+def is_ended_desk(state: State, row: Row, new: NewAssignment, now_ms: int) -> bool:
+    """Return whether the row names a stored fixed desk that was ended or shortened."""
+    store = state.assignments
+    return any(
+        (desk.user_id, desk.weekdays) == (new.user_id, new.weekdays)
+        and (desk.first_day == new.first_day or not row.get("from"))
+        and (desk.last_day < new.last_day or store.is_over(desk, now_ms))
+        for desk in store.of_seat(new.space_id, new.seat_id)
+    )
+
+
+def _place_of(booking: Booking) -> Place:
+    return booking.space_id, booking.seat_id, booking.start_cell, booking.end_cell
