@@ -22,8 +22,12 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
-from deskraft.statemachine.accounts.addresses import is_released, opens_by_address
-from deskraft.statemachine.accounts.password_recovery.advice import listed_address, paused_address
+from deskraft.statemachine.accounts.addresses import (
+    is_released,
+    listed_address,
+    opens_by_address,
+    paused_address,
+)
 from deskraft.statemachine.accounts.password_recovery.model import (
     Advice,
     AskReset,

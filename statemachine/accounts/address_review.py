@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts import addresses
+from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, AccountStatus
 from deskraft.statemachine.booking.past.recording import presumed_terms
 from deskraft.statemachine.delivery.notifications.model import USUAL_KINDS, AddressReview, Notifications
@@ -61,7 +61,7 @@ def _review_users(tables: Tables, context: ApplyContext, review: AddressReview) 
         if terms := presumed_terms(tables, user_id, context.now_ms):
             tables.past.terms.add(terms)
         if user_id in tables.notifications.settings:
-            context.work += addresses.PAUSE_WORK
+            context.work += address_changes.PAUSE_WORK
             _review_address(tables, context, user_id)
             _turn_on_topics(tables, context, tables.notifications.settings[user_id])
     if len(user_ids) < USERS_PER_PART:
@@ -76,15 +76,15 @@ def _review_address(tables: Tables, context: ApplyContext, user_id: str) -> None
     if settings.pause:
         return
     if addresses.has_left(tables, user_id):
-        addresses.pause(tables, context, user_id, "block")
+        address_changes.pause(tables, context, user_id, "block")
         _end_spare_invitations(tables, context, settings, status)
     elif addresses.is_released(tables, user_id):
-        addresses.pause(tables, context, user_id, "list")
+        address_changes.pause(tables, context, user_id, "list")
     elif listing and (listing.is_unblocked or listing.has_left or listing.blocked_at_ms):
         _review_return(tables, context, user_id, listing.blocked_at_ms)
     if addresses.is_in_doubt(tables, user_id) and not addresses.is_paused(tables, user_id):
-        addresses.raise_doubt(tables, context, user_id)
-        addresses.announce_pause(tables, context, user_id)
+        address_changes.raise_doubt(tables, context, user_id)
+        address_changes.announce_pause(tables, context, user_id)
 
 
 def _end_spare_invitations(
@@ -99,7 +99,7 @@ def _end_spare_invitations(
     left_at_ms = (status and status.blocked_at_ms) or context.now_ms
     store = tables.registration
     for invitation_id in tuple(store.by_address.get(settings.address.lower(), ())):
-        context.work += addresses.PAUSE_WORK
+        context.work += address_changes.PAUSE_WORK
         if store.invitations[invitation_id].created_at_ms <= left_at_ms:
             store.drop(invitation_id)
 
@@ -109,13 +109,13 @@ def _review_return(tables: Tables, context: ApplyContext, user_id: str, at_ms: i
 
     `index` is the log entry of the return, or 0 if unknown.
     """
-    context.work += addresses.PAUSE_WORK
+    context.work += address_changes.PAUSE_WORK
     settings = tables.notifications.settings.get(user_id)
     if settings is None or settings.pause or addresses.has_left(tables, user_id):
         return
     if not _is_confirmed_after(tables, settings, at_ms, index):
-        addresses.pause(tables, context, user_id, "block")
-        addresses.announce_pause(tables, context, user_id)
+        address_changes.pause(tables, context, user_id, "block")
+        address_changes.announce_pause(tables, context, user_id)
 
 
 def _is_confirmed_after(tables: Tables, settings: Notifications, at_ms: int, index: int) -> bool:
@@ -150,7 +150,7 @@ def _turn_on_topics(tables: Tables, context: ApplyContext, settings: Notificatio
 
     Earlier events that still await delivery are not mailed.
     """
-    if not addresses.has_never_chosen(tables, settings):
+    if not address_changes.has_never_chosen(tables, settings):
         return
     mailed_since = f"{context.index - 1}.{_LAST_POSITION}" if settings.confirmed else ""
     tables.notifications.put_settings(replace(settings, kinds=USUAL_KINDS, mailed_since=mailed_since))

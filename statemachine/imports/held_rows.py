@@ -7,7 +7,7 @@ each doubt once.
 from __future__ import annotations
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts import addresses
+from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.departures.rules import follow_held_rows
 from deskraft.statemachine.delivery.address_consent.rules import is_address
 from deskraft.statemachine.delivery.notifications.bursts import administrators_to_notify
@@ -77,11 +77,11 @@ def _stop_emails(
         doubted_ids |= set(row.doubted_ids).difference(before.doubted_ids)
         passed_on_ids |= set(row.passed_on_ids).difference(before.passed_on_ids)
     for user_id in sorted(passed_on_ids):
-        addresses.pause(tables, context, user_id, "list")
+        address_changes.pause(tables, context, user_id, "list")
     for user_id in sorted(doubted_ids):
-        addresses.raise_doubt(tables, context, user_id)
+        address_changes.raise_doubt(tables, context, user_id)
         if user_id not in in_doubt and not addresses.is_paused(tables, user_id):
-            addresses.announce_pause(tables, context, user_id)
+            address_changes.announce_pause(tables, context, user_id)
 
 
 def _ids_in_doubt(tables: Tables) -> list[str]:

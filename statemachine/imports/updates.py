@@ -9,7 +9,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts import addresses
+from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.departures import rules as departures
@@ -101,7 +101,7 @@ def update(tables: Tables, context: ApplyContext, actor_id: str, user: User, per
         blocked_at_ms = context.now_ms if person.blocked else 0
     is_readdressed = person.listing is not None and person.listing.address.lower() != before.address.lower()
     if tables.version >= gates.ADDRESS_RELEASED and is_readdressed:
-        addresses.release(tables, context, user.id, before.address)
+        address_changes.release(tables, context, user.id, before.address)
     if "email" in changes and person.address:
         put_address(tables, context, user.id, person)
     if "groups" in changes:
@@ -123,10 +123,10 @@ def put_address(tables: Tables, context: ApplyContext, user_id: str, person: New
     holder_id = person.address_from
     theirs = listing_of(tables, holder_id)
     if holder_id and theirs.address.lower() == address.lower():
-        addresses.release(tables, context, holder_id, address)
+        address_changes.release(tables, context, holder_id, address)
         users.put_listing(tables, context, holder_id, replace(theirs, address=""))
     tables.registration.drop_of_account(user_id)
-    settings = replace(addresses.first_settings(tables, context, user_id, address), imported=True)
+    settings = replace(address_changes.first_settings(tables, context, user_id, address), imported=True)
     is_kept = tables.version >= gates.ADDRESS_KEPT
     if is_kept and (before := tables.notifications.settings.get(user_id)) is not None:
         if before.confirmed:
@@ -136,11 +136,11 @@ def put_address(tables: Tables, context: ApplyContext, user_id: str, person: New
         else:
             entered = before.next_address or ("" if before.imported else before.address)
             settings = replace(before, next_address=entered, mailed_since="")
-            settings = addresses.with_listed_address(settings, address)
+            settings = address_changes.with_listed_address(settings, address)
         if settings.next_address.lower() == settings.address.lower():
             settings = replace(settings, next_address="")
     if tables.version >= gates.ADDRESS_RELEASED or (is_kept and not settings.confirmed):
-        addresses.take_over(tables, context, user_id, address)
+        address_changes.take_over(tables, context, user_id, address)
     tables.notifications.put_settings(replace(settings, revision=context.revision))
     is_here = not addresses.has_left(tables, user_id)
     needs_code = is_here and settings.confirmed and bool(settings.next_address)

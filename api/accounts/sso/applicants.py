@@ -49,7 +49,7 @@ def _is_proved_member(state: State, claims: Claims) -> bool:
     return (
         owner is not None
         and proves_address(state.sso.providers[claims.provider_id], claims)
-        and addresses.is_trusted(state, owner.id)
+        and addresses.identifies_at_sign_on(state, owner.id)
         and owner.role != "admin"
         and claims.provider_id not in state.sso.by_user.get(owner.id, ())
     )

@@ -13,7 +13,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts import addresses
+from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.addresses import has_joined
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.personal_invitations.model import (
@@ -51,7 +51,7 @@ def can_be_invited(tables: Tables, user_id: str, *, members_only: bool = False) 
         user_id in tables.accounts.users
         and not has_joined(tables, user_id)
         and not users.is_blocked(tables, user_id)
-        and not addresses.is_in_doubt(tables, user_id)
+        and addresses.gets_invitation(tables, user_id, is_named=True)
         and not (members_only and user_id in tables.accounts.administrators)
     )
 
@@ -104,7 +104,7 @@ def invite_people(
         link_id: link
         for link_id, link in links.items()
         if can_be_invited(tables, link.user_id, members_only=command.members_only)
-        and (command.is_named or not addresses.is_paused(tables, link.user_id))
+        and addresses.gets_invitation(tables, link.user_id, is_named=command.is_named)
     }
     added = sum(link.user_id not in store.by_account for link in links.values())
     if len(store.invitations) + added > MAX_INVITATIONS:
@@ -143,12 +143,8 @@ def _claim_mail(tables: Tables, user_id: str, now_ms: int) -> str:
 
     Return "" if there is no such address, its owner opted out, or the daily limit is reached.
     """
-    address, counter = tables.notifications.imported_address(user_id), f"invite {user_id}"
-    if (
-        not address
-        or address_consent.has_declined(tables, address)
-        or address_consent.spent_until_ms(tables, counter, MAX_CODES_PER_ADDRESS, now_ms)
-    ):
+    address, counter = addresses.invitation_address(tables, user_id), f"invite {user_id}"
+    if not address or address_consent.spent_until_ms(tables, counter, MAX_CODES_PER_ADDRESS, now_ms):
         return ""
     address_consent.count_key(tables, counter, now_ms)
     return address
@@ -171,7 +167,7 @@ def accept_invitation(
     # Emit this event before the address is confirmed, so that no "password changed" warning is emailed.
     position = context.record(PasswordChanged(user_id, context.now_ms))
     if invitation.address and invitation.address == tables.notifications.imported_address(user_id):
-        addresses.confirm_imported(tables, context, user_id, invitation.language)
+        address_changes.confirm_imported(tables, context, user_id, invitation.language)
     audit.record(
         tables, context.index, position, invitation.by_user_id, "invitation-used", user_id, invitation.id
     )

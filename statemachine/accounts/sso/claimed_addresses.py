@@ -9,7 +9,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts import addresses
+from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.sso.model import Claims, LinkedIdentity
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 from deskraft.statemachine.delivery.notifications.model import Notifications, NotificationsSet
@@ -38,7 +38,7 @@ def pause_earlier_holders(
     if identity is None:
         for holder in addresses.holders_of(tables, claims.address):
             if claims.provider_id in tables.sso.by_user.get(holder.id, ()):
-                addresses.pause(tables, context, holder.id, "provider")
+                address_changes.pause(tables, context, holder.id, "provider")
     elif addresses.address_key(claims.address) not in identity.address_keys:
         pause_other_holders(tables, context, claims, identity.user_id)
 
@@ -49,7 +49,7 @@ def pause_other_holders(tables: Tables, context: ApplyContext, claims: Claims, u
         return
     for holder in addresses.holders_of(tables, claims.address):
         if holder.id != user_id:
-            addresses.pause(tables, context, holder.id, "provider")
+            address_changes.pause(tables, context, holder.id, "provider")
 
 
 def follow(tables: Tables, context: ApplyContext, claims: Claims) -> None:
@@ -90,7 +90,7 @@ def _replace(tables: Tables, context: ApplyContext, claims: Claims, identity: Li
     The new one is proved, or else it is mailed a code.
     """
     user_id = identity.user_id
-    addresses.pause(tables, context, user_id, "provider")
+    address_changes.pause(tables, context, user_id, "provider")
     settings = tables.notifications.settings[user_id]
     if claims.marked_verified and not addresses.holders_of(tables, claims.address):
         _move(tables, context, identity, settings, claims.address)

@@ -260,7 +260,7 @@ def queue_missed(tables: Tables, context: ApplyContext, user_id: str, most: int)
 
 def _is_reachable(tables: Tables, user_id: str) -> bool:
     settings, choices = tables.notifications.settings.get(user_id), tables.accounts.choices.get(user_id)
-    if settings is not None and (settings.confirmed or addresses.is_mailed(tables, settings)):
+    if settings is not None and (settings.confirmed or addresses.gets_meeting_emails(tables, settings)):
         return True
     return choices is not None and bool(choices.devices)
 

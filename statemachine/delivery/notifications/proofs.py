@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import structs
 
-from deskraft.statemachine.accounts import addresses
+from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced
 from deskraft.statemachine.booking.rooms.invitations import queue_missed
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
@@ -42,7 +42,7 @@ def accept_proof(
         settings = structs.replace(settings, address=address, next_address="", imported=is_listed)
     elif before.pause and addresses.is_released(tables, user_id):
         settings = structs.replace(settings, imported=False)  # The address is the user's own choice now.
-    settings = addresses.confirm(tables, context, settings)
+    settings = address_changes.confirm(tables, context, settings)
     if before.confirmed and not before.pause and before.address != address:
         context.record(AddressReplaced(user_id, before.address, before.language, context.now_ms))
     elif was_withheld or before.next_address or not before.imported:

@@ -46,7 +46,7 @@ def settings_of(life, user_id="ada"):
 
 
 def is_trusted(life, user_id="ada"):
-    return addresses.is_trusted(life.world.state, user_id)
+    return addresses.identifies_at_sign_on(life.world.state, user_id)
 
 
 def mailed_to(life, event):
@@ -368,7 +368,7 @@ def test_upgrade_of_many_accounts_continues_in_parts_within_the_work_budget():
     for user_id in user_ids[::2]:
         assert life.reset(user_id).ok
         block_and_unblock(life, user_id)
-    state = upgraded(life.world).state
+    state = upgraded(life.world, 11).state
     assert state.notifications.reviews
     assert differences(state) == []
     while state.notifications.reviews:

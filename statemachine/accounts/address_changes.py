@@ -1,0 +1,232 @@
+"""What a sign or a proof does to an account's address. `addresses.py` says what the resulting states allow."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts import addresses
+from deskraft.statemachine.delivery.notifications.model import (
+    USUAL_KINDS,
+    AddressConfirmed,
+    EmailsPaused,
+    Language,
+    Notifications,
+    NotificationsSet,
+    PauseCause,
+    unsubscribed,
+)
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+# How many paused or lost addresses an account remembers, so that an old list cannot restore them.
+FORMER_ADDRESSES = 8
+PAUSE_WORK = 6  # Work units for rewriting one user's settings and ending the user's links.
+
+
+def pause(tables: Tables, context: ApplyContext, user_id: str, cause: PauseCause) -> None:
+    """Act on a sign: pause the account's address, and end the links, invitations and codes that it was sent.
+
+    Call this before a block takes effect. The invitations to a leaver's address are meant for its next owner,
+    and stay.
+    """
+    settings = tables.notifications.settings.get(user_id)
+    if tables.version < gates.ADDRESS_PAUSED or settings is None:
+        return
+    if not (settings.confirmed or settings.imported):
+        _pause_listed(tables, settings)
+        return
+    if not addresses.has_left(tables, user_id):
+        for invitation_id in tuple(tables.registration.by_address.get(settings.address.lower(), ())):
+            context.work += PAUSE_WORK
+            tables.registration.drop(invitation_id)
+    put_pause(tables, context, settings, cause)
+    if cause != "block" and not settings.pause:
+        announce_pause(tables, context, user_id)
+
+
+def _pause_listed(tables: Tables, settings: Notifications) -> None:
+    """End the codes of an account without a confirmed or imported address, and remember the one that its list
+    names.
+
+    The account may have lost that address to a successor, or deleted it. If a list restores it, it is paused.
+    """
+    status = tables.accounts.statuses.get(settings.user_id)
+    listed = status.listing.address if status and status.listing else ""
+    if listed and not addresses.is_former(settings, listed):
+        settings = replace(
+            settings, former_keys=(*settings.former_keys, addresses.address_key(listed))[-FORMER_ADDRESSES:]
+        )
+    tables.notifications.put_settings(replace(settings, code_epoch=settings.code_epoch + 1))
+
+
+def put_pause(tables: Tables, context: ApplyContext, settings: Notifications, cause: PauseCause) -> None:
+    """Store the pause of a confirmed or imported address, and end the account's own links and codes."""
+    context.work += PAUSE_WORK
+    tables.notifications.put_settings(_paused(settings, cause))
+    tables.accounts.drop_reset(settings.user_id)
+    tables.registration.drop_of_account(settings.user_id)
+
+
+def _paused(settings: Notifications, cause: PauseCause) -> Notifications:
+    former_keys = (*_other_former_keys(settings), addresses.address_key(settings.address))[-FORMER_ADDRESSES:]
+    return replace(settings, pause=cause, code_epoch=settings.code_epoch + 1, former_keys=former_keys)
+
+
+def _other_former_keys(settings: Notifications) -> tuple[str, ...]:
+    return tuple(key for key in settings.former_keys if key != addresses.address_key(settings.address))
+
+
+def note_return(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Tell a returner that emails stay paused.
+
+    This also pauses an address that a list gave the blocked account.
+    """
+    settings = tables.notifications.settings.get(user_id)
+    if tables.version < gates.ADDRESS_PAUSED or settings is None:
+        return
+    if settings.confirmed or settings.imported:
+        put_pause(tables, context, settings, "block")
+    announce_pause(tables, context, user_id)
+
+
+def raise_doubt(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Act on a new doubt that a stored row already names: only a code mailed from now on clears it."""
+    settings = tables.notifications.settings.get(user_id)
+    if settings is not None:
+        context.work += PAUSE_WORK
+        tables.notifications.put_settings(
+            replace(settings, code_epoch=settings.code_epoch + 1, is_doubt_cleared=False)
+        )
+
+
+def announce_pause(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Emit the notice for the bell, if emails have stopped for a user who can log in."""
+    cause = addresses.pause_cause(tables, user_id)
+    if cause and addresses.has_joined(tables, user_id) and not addresses.has_left(tables, user_id):
+        context.record(EmailsPaused(user_id, cause, context.now_ms))
+
+
+def take_over(tables: Tables, context: ApplyContext, user_id: str, address: str) -> None:
+    """Prepare the address for this user: holders without a proof lose it, and the user's reset link ends."""
+    tables.accounts.drop_reset(user_id)
+    for holder in addresses.holders_of(tables, address):
+        theirs = tables.notifications.settings[holder.id]
+        if holder.id != user_id and (
+            addresses.is_given_up(tables, holder.id) or theirs.pause or not theirs.confirmed
+        ):
+            _withdraw(tables, context, theirs)
+
+
+def release(tables: Tables, context: ApplyContext, user_id: str, address: str) -> None:
+    """End the links that were sent to an address which a staff list is taking from the account. The caller updates the listing."""
+    settings = tables.notifications.settings.get(user_id)
+    if settings is None or not address or settings.address.lower() != address.lower():
+        return
+    pause(tables, context, user_id, "list")
+    settings = tables.notifications.settings[user_id]
+    if not settings.confirmed:
+        _withdraw(tables, context, settings)
+        return
+    tables.accounts.drop_reset(user_id)
+    mailed_since = settings.mailed_since or settings.revision
+    tables.notifications.put_settings(
+        replace(settings, imported=True, mailed_since=mailed_since, revision=context.revision)
+    )
+
+
+def _withdraw(tables: Tables, context: ApplyContext, settings: Notifications) -> None:
+    """Remove an account's address and end its links. The list's next address takes its place unconfirmed, and is mailed a code."""
+    user_id = settings.user_id
+    address = settings.next_address
+    was_paused = bool(settings.pause)
+    if (
+        tables.version >= gates.ADDRESS_PAUSED
+        and not was_paused
+        and (settings.confirmed or settings.imported)
+    ):
+        settings = _paused(settings, "other-account")
+    settings = without_address(settings, context.revision)
+    status = tables.accounts.statuses.get(user_id)
+    is_listed = bool(address and status and status.listing and status.listing.address == address)
+    if (
+        tables.version >= gates.ADDRESS_RELEASED
+        and is_listed
+        and not addresses.has_left(tables, user_id)
+        and address.lower() not in tables.notifications.by_address
+    ):
+        settings = with_listed_address(replace(settings, next_address=""), address)
+        context.record(NotificationsSet(user_id, confirm=not settings.pause, at_ms=context.now_ms))
+    tables.notifications.put_settings(settings)
+    tables.registration.drop_of_account(user_id)
+    tables.accounts.drop_reset(user_id)
+    if not was_paused:
+        announce_pause(tables, context, user_id)
+
+
+def with_listed_address(settings: Notifications, address: str) -> Notifications:
+    """Return unconfirmed settings with an address from a staff list.
+
+    An address that the account had before is paused.
+    """
+    cause = (settings.pause or "list") if addresses.is_former(settings, address) else None
+    return replace(settings, address=address, imported=True, pause=cause)
+
+
+def first_settings(
+    tables: Tables, context: ApplyContext, user_id: str, address: str, language: Language = "en"
+) -> Notifications:
+    """Return the settings of a user who has saved none, with an unconfirmed address."""
+    kinds = USUAL_KINDS if tables.version >= gates.USUAL_TOPICS else ()
+    return replace(unsubscribed(user_id, address, language), kinds=kinds, revision=context.revision)
+
+
+def has_never_chosen(tables: Tables, settings: Notifications) -> bool:
+    """Return whether settings from before version 11 lack topics only because the user saved none."""
+    has_topics = settings.kinds or settings.more or settings.remind_minutes or settings.report_month
+    if has_topics or settings.asked or settings.mailed_since or settings.muted:
+        return False
+    if settings.confirmed:
+        # A registration stores the settings after its own event. So an entry's first change is a saved
+        # choice.
+        return not settings.revision.endswith(".0")
+    return settings.imported or not addresses.has_joined(tables, settings.user_id)
+
+
+def confirm(tables: Tables, context: ApplyContext, settings: Notifications) -> Notifications:
+    """Store the settings with their address confirmed, and return them. This ends a pause."""
+    if tables.version >= gates.ONE_ACCOUNT_PER_ADDRESS:
+        take_over(tables, context, settings.user_id, settings.address)
+    if settings.pause:
+        settings = replace(
+            settings, pause=None, mailed_since=""
+        )  # The events of the pause are not mailed late.
+    settings = replace(
+        settings, confirmed=True, revision=context.revision, former_keys=_other_former_keys(settings)
+    )
+    tables.notifications.put_settings(settings)
+    context.record(AddressConfirmed(settings.user_id, context.now_ms))
+    return settings
+
+
+def confirm_imported(
+    tables: Tables, context: ApplyContext, user_id: str, language: Language | None = None
+) -> None:
+    """Confirm the imported address of an account whose owner has just proved it."""
+    settings = tables.notifications.settings[user_id]
+    if tables.version < gates.USUAL_TOPICS or has_never_chosen(tables, settings):
+        settings = replace(settings, kinds=USUAL_KINDS)
+    confirm(tables, context, replace(settings, mailed_since="", language=language or settings.language))
+
+
+def without_address(settings: Notifications, revision: str) -> Notifications:
+    """Return the settings with no confirmed or imported address."""
+    return replace(
+        settings,
+        address="",
+        confirmed=False,
+        imported=False,
+        muted=False,
+        trusted_from_ms=0,
+        is_doubt_cleared=False,
+        revision=revision,
+    )
