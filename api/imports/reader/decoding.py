@@ -1,7 +1,7 @@
 """Turns the bytes of a text file into text, or asks for its encoding.
 
 No detector reads every file: `O’Brien` can come back as `OíBrien` without any flag. So only intact Unicode,
-and the detector's own guess of Russian or Western European, are taken without a question.
+and a guess of Russian or Western, need no question. A Western list is often taken for Windows-1250 or UTF-8.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ ENCODINGS = (
     *("utf-8", "utf-16", "utf-16-be"),
 )
 
-_TRUSTED_GUESSES = ("windows-1251", "windows-1252", "iso-8859-1", "iso-8859-15")
+_TRUSTED_GUESSES = ("windows-1251", "windows-1252")
 _NO_CHARACTER_SETS = ("idna", "punycode", "unicode-escape", "raw-unicode-escape", "utf-7")
 _SAMPLE_CHARACTERS = 64 * 1024
 _NAME_CHARACTERS = 40  # The most characters of a name that the question quotes.
@@ -62,21 +62,20 @@ def _encoding_of(data: bytes, answer: str) -> str:
     from bs4.dammit import UnicodeDammit
 
     result = UnicodeDammit(data, user_encodings=["utf-8"])
-    used = result.original_encoding or ""
     guess = (result.detector.chardet_encoding or "").lower()
     if mark := result.detector.sniffed_encoding:
         return mark
     # UTF-16 without a mark can be valid UTF-8 that is full of control characters.
-    is_text = not _is_binary(result.unicode_markup or "")
-    if not data or (is_text and used == "utf-8" and not result.contains_replacement_characters):
+    text = result.unicode_markup or ""
+    used = None if _is_binary(text) or result.contains_replacement_characters else result.original_encoding
+    if not data or used == "utf-8" or (guess == "utf-8" and not data.decode(guess, "ignore").isascii()):
         return "utf-8"
-    if guess == "utf-8":
-        return guess
     if is_encoding(answer):
         return answer
-    if is_text and used == guess and guess in _TRUSTED_GUESSES:
-        return guess
-    raise _question(data, guess)
+    is_western = guess in ("iso-8859-1", "iso-8859-15") or text == data.decode("latin-1")
+    if used == guess and (guess in _TRUSTED_GUESSES or (is_western and not re.search(b"[\x80-\x9f]", data))):
+        return guess if guess in _TRUSTED_GUESSES else "windows-1252"
+    raise _question(data, "" if guess in ("windows-1250", "utf-8") else guess)
 
 
 def _is_binary(text: str) -> bool:
@@ -89,7 +88,7 @@ def _question(data: bytes, guess: str) -> LineError:
     texts = (data.decode(name, "replace") for name in ENCODINGS)
     if all(_is_binary(text) or "\ufffd" in text for text in texts):
         return unsupported_file()
-    choices = sorted(ENCODINGS, key=lambda name: name != guess)
+    choices = sorted(ENCODINGS, key=lambda name: (name != guess, name != "windows-1252"))
     samples = [_first_and_last_name(data.decode(name, "replace")) for name in choices]
     detail = "the file's encoding is unclear: choose the one in which the names read correctly"
     error = LineError(1, "unclear-encoding", detail, samples[0]).asking(ENCODING_QUESTION, *choices)
