@@ -22,8 +22,8 @@ WARNINGS = {
     "groups-kept": "{} stays in {}: it is not known whether a list added these groups",
     "leaver-not-blocked": "{} has left according to the list, but an administrator has unblocked the account",
     "missing-importer": "{} is missing from the list, and is not blocked, because this import runs as that account",
-    "missing-not-blocked": "{} is missing from the list and keeps access, because no import created the account: "
-    "block it, or import with adopt (--adopt)",
+    "missing-not-blocked": "{} is missing from the list and keeps access, because no import created the account "
+    "and no list with sync has named it: block it, or import with adopt (--adopt)",
     "missing-unblocked": "{} is missing from the list and keeps access, because an administrator has unblocked the account",
     "outsider-has-account": "{} is marked as a guest or system account, but has an account: block it unless it is needed",
     "role-not-imported": "{} does not get the role {!r}: an import never makes an administrator",

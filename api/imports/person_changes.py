@@ -92,7 +92,7 @@ class Changes:
         leaving = self._last_days.ending(user_id)
         before = {}
         if is_blocked(self._state, user_id):
-            if leaving is None or not (listing.is_synced or self._options.adopt):
+            if leaving is None or not self._must_be_listed(listing):
                 return None
         elif code := self._reason_to_spare_missing(user_id, listing):
             who = f"{user.login} ({user.display_name})" if user.display_name else user.login
@@ -116,11 +116,15 @@ class Changes:
         ledger.extra_rows += 1
         return planned
 
+    def _must_be_listed(self, listing: Listing) -> bool:
+        """Return whether a person has left if this list lacks them."""
+        return listing.is_synced or listing.is_expected or self._options.adopt
+
     def _reason_to_spare_missing(self, user_id: str, listing: Listing) -> str:
         """Return the code of the warning that says why a missing person is not blocked, or an empty string."""
         if user_id == self._options.importer_id:
             return "missing-importer"
-        if not (listing.is_synced or self._options.adopt):
+        if not self._must_be_listed(listing):
             return "missing-not-blocked"
         # Absence blocks once. The account is active, so a leaver's block has been lifted by hand too.
         if listing.is_unblocked or listing.has_left:
@@ -231,6 +235,12 @@ class Changes:
             listing = replace(listing, is_synced=True)
         elif person.name:
             listing = replace(listing, display_name=person.name)
+        if (
+            self._options.sync
+            and not listing.is_synced
+            and self._state.version >= SINCE["Listing.is_expected"]
+        ):
+            listing = replace(listing, is_expected=True)
         # A list without a status says nothing about a block, unless it is the list of everybody who is here.
         blocked = bool(status.blocked_at_ms)
         if person.has_left:

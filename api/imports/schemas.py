@@ -85,14 +85,12 @@ CreateGroups = Annotated[
 Sync = Annotated[
     bool,
     Meta(
-        description="For people: block those whom an earlier import brought and who are missing from this list."
+        description="For people: block those who are missing, if an import created them or a `sync` list named them."
     ),
 ]
 Adopt = Annotated[
     bool,
-    Meta(
-        description="`sync` also blocks missing people who joined by themselves and whom a list has matched."
-    ),
+    Meta(description="`sync` also blocks missing people whom only a list without `sync` has named."),
 ]
 Update = Annotated[bool, Meta(description="For people: if false, existing accounts stay as they are.")]
 Hold = Annotated[

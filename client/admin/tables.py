@@ -44,8 +44,8 @@ class Tables(ImportJobs):
         """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id` overrides the table's space column.
         `history` also imports bookings that have already started. With `paid`, the bookings spend no passes. `create_groups`
         creates the missing groups that a table of people names; by default only the groups in a `team` column are created.
-        `sync` blocks the people whom an earlier import brought and who are missing from the table; with `adopt`, also
-        those who had joined by themselves. With `update=False`, existing accounts stay as they are. With `hold`, a doubtful
+        `sync` blocks the missing people whom an import created or a `sync` list named; with `adopt`, also those
+        whom any other list named. With `update=False`, existing accounts stay as they are. With `hold`, a doubtful
         row of people waits while the other rows apply, and `held` in the result has its question.
 
         A table of up to 1,000 rows and 1 MiB is imported atomically. A larger table, except one of assignments, becomes a job,

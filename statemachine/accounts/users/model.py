@@ -45,6 +45,8 @@ class Listing(Record, frozen=True):
     - `is_unblocked`: an administrator lifted the list's block, and no list has said since whether the person
       is here.
     - `last_day`: the future leaving date in the list, as an ordinal; 0 if it had none.
+    - `is_expected`: no import created the account, but a list with `sync` has named it. So it is blocked when
+      missing too.
     """
 
     employee_id: str = ""
@@ -57,6 +59,7 @@ class Listing(Record, frozen=True):
     staff_of: tuple[str, ...] = ()
     is_unblocked: bool = False
     last_day: int = 0
+    is_expected: bool = False
 
 
 class AccountStatus(Record, frozen=True):

@@ -381,6 +381,20 @@ async def test_missing_person_who_joined_first_is_named_and_with_adopt_blocked(n
     assert (people_counts(await sync_list(node, adopt=True))[2], blocked_logins(node)) == (1, ["ida"])
 
 
+@pytest.mark.parametrize(("version", "blocked"), [(11, []), (12, ["ida"])])
+async def test_missing_person_who_joined_first_is_blocked_once_a_synced_list_has_named_her(
+    node, version, blocked
+):
+    node.replica.state.version = version
+    await node.register("ida")
+    others = "".join(f"other{number}\n" for number in range(6))
+    await import_table(node, "people", f"login\nida\n{others}", sync=True)
+    await import_table(node, "people", "login,team\nida,Sales")
+    view = await import_table(node, "people", f"login\n{others}", sync=True)
+    assert blocked_logins(node) == blocked
+    assert warnings_of(view) == ([] if blocked else [("missing-not-blocked", "ida")])
+
+
 async def test_importer_who_is_missing_is_named_and_not_blocked(node):
     await import_table(node, "people", "login\nadmin", sync=True)
     assert warnings_of(await sync_list(node, adopt=True)) == [("missing-importer", "admin")]

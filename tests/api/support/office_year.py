@@ -301,7 +301,7 @@ class SyncedOffice:
         return people, lines
 
     async def send(self, text, query="", **answers):
-        body = {"what": "people", "csv": text, "sync": True, "adopt": True, "answers": self.answers | answers}
+        body = {"what": "people", "csv": text, "sync": True, "answers": self.answers | answers}
         body["hold"] = self.answers_every > 1
         # The model reads the held rows from the preview, so that must list them all.
         with patch.object(plans, "MAX_ROWS_SHOWN", len(self.people)):

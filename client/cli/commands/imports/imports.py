@@ -52,9 +52,11 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     default=None,
     help="Create the missing groups of people. By default: those of a column Team.",
 )
-@click.option("--sync", is_flag=True, help="Block the imported people who are missing from this list.")
 @click.option(
-    "--adopt", is_flag=True, help="With --sync, also block missing people who had joined by themselves."
+    "--sync", is_flag=True, help="Block missing people whom an import created or a --sync list named."
+)
+@click.option(
+    "--adopt", is_flag=True, help="With --sync, also block missing people whom any other list named."
 )
 @click.option(
     "--add-only", is_flag=True, help="Only add new people, and leave existing accounts as they are."
@@ -113,7 +115,7 @@ def import_(
     Examples:
       deskraft import people members.xlsx --dry-run
       deskraft import people members.xlsx --invite --links links.csv
-      deskraft import people staff.csv --sync --adopt --hold --in-parts --answers answers.json
+      deskraft import people staff.csv --sync --hold --in-parts --answers answers.json
       deskraft import seats resources.csv --space hq --column Wing=zone
       deskraft import bookings reservations.csv --space hq --date-order dmy
       deskraft import bookings mrbs-report.csv --space hq --history
