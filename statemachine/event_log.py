@@ -40,6 +40,9 @@ from deskraft.statemachine.limits import FEED_EVENTS_KEPT
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.store.paged_list import Pages, View
 
+# A restored cluster's log continues at the next multiple of this index. It is more entries than a cluster
+# writes between a backup and the loss of its data.
+INDEX_STRIDE = 100_000_000
 EventPosition = tuple[int, int]  # (log index of the entry, position of the event in the entry)
 LoggedEvent = tuple[int, int, Event]
 # A snapshot row. A first row without an event holds the position `lost_through`.

@@ -40,10 +40,11 @@ from deskraft.node.raft.membership import (
 )
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.new_cluster import INDEX_STRIDE, make_member
+from deskraft.node.storage.new_cluster import make_member
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.snapshot_files import FETCH_ANEW, SnapshotHead
 from deskraft.node.storage.wal import scan_journal
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from deskraft.statemachine.state import State
 
 

@@ -6,8 +6,10 @@ cluster, and of any other restore or recovery (`node.raft.membership.check_admis
 created at once, because they must share this configuration.
 
 **Log indexes jump ahead.** Clients may have seen later changes of the old cluster that are now lost. New
-indexes begin at the next multiple of INDEX_STRIDE, so that no revision, event id or receipt ever identifies
-two different changes. The new cluster id is also mixed into the digest's hash chain.
+indexes begin at the next multiple of INDEX_STRIDE, so that no revision, event id or receipt of the old
+cluster identifies a change of the new one. Two restores of one backup share their indexes, because a
+calendar's `SEQUENCE` holds only 31 bits; deliveries therefore add the event's time. The new cluster id is
+also mixed into the digest's hash chain.
 
 **Sessions are revoked.** Log-outs and refresh token rotations may be among the lost changes, and an ended
 session must not become valid again. Sessions are kept if nothing was lost (`Origin.keeps_sessions`).
@@ -45,9 +47,9 @@ from deskraft.node.storage.wal import SegmentedLog
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.revocation import rules as revocation
 from deskraft.statemachine.accounts.revocation.model import Cause
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from deskraft.statemachine.state import State
 
-INDEX_STRIDE = 100_000_000  # More entries than a cluster writes between a backup and the loss of its data.
 _PERSON = b"deskraft.restore"
 
 

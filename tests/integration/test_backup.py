@@ -13,7 +13,7 @@ from deskraft.client.receipts import compare
 from deskraft.node.backup.verify import examine_backup
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.node.storage.new_cluster import INDEX_STRIDE
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,

@@ -24,8 +24,8 @@ from deskraft.node.raft import time_leap
 from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, check_admission
 from deskraft.node.storage import data_directory, diverged_mark
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, NOW_MS
 from tests.node.support.data_directories import (
     BOOTSTRAPPED,

@@ -32,10 +32,10 @@ from deskraft.node.storage import backup as backups
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.backup_key import BackupKey, RecoveryKey, seal
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.wal import SECTOR_BYTES, SECTOR_MARK
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from scripts.tools.model.logs import Batch, encoded, logs

@@ -4,7 +4,7 @@ A transport makes **one attempt** and returns its result. The outbox (`node/deli
 choosing events, ordering, retries, concurrency, the timeout (`DELIVERY_SECONDS`, after which the attempt is cancelled and
 counts as `Retry`), and recording results. A transport keeps no state between attempts except connections.
 
-**At least once.** After a leader change or a lost response, the same event is delivered again with the same `event_id`. A
+**At least once.** After a leader change or a lost response, the same event is delivered again with the same `message_id`. A
 transport passes that id on (`webhook-id`, `Nats-Msg-Id`, `Message-ID`), so that the receiver can drop the duplicate.
 
 **Results of an attempt:**
@@ -33,6 +33,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
@@ -65,6 +66,19 @@ class Delivery:
     def event_id(self) -> str:
         """The event's stable id, `index.position`."""
         return f"{self.place[0]}.{self.place[1]}"
+
+    @property
+    def timed_id(self) -> str:
+        """The event's id and its time in milliseconds."""
+        return f"{self.event_id}.{self.event.at_ms}"
+
+    @property
+    def message_id(self) -> str:
+        """The id by which receivers drop duplicates.
+
+        Every restore of one backup continues at the same log index, so later events need their time too.
+        """
+        return self.timed_id if self.place[0] >= INDEX_STRIDE else self.event_id
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 """The broker transport: publishes every event to a NATS JetStream stream. An event counts as delivered once the stream has stored it.
 
 - **Subject.** `<prefix>.<cluster>.<type without "deskraft.">`, such as `deskraft.demo.booking.confirmed`; the message is the CloudEvent.
-- **Deduplication.** `Nats-Msg-Id` is `<cluster>/<event id>`. Within the stream's duplicate window, JetStream drops events that
+- **Deduplication.** `Nats-Msg-Id` is `<cluster>/<message id>`. Within the stream's duplicate window, JetStream drops events that
   are resent after a leader change or a lost response. A broker outage may outlast the window; receivers then deduplicate by the
   same id.
 - **Acknowledgement.** An event is delivered when the stream has acknowledged it (PubAck), even as a dropped duplicate.
@@ -110,7 +110,7 @@ class NatsTransport:
                 timeout=ACKNOWLEDGE_SECONDS,
                 stream=self._config.stream,
                 headers={
-                    MESSAGE_ID: message_id(source, delivery.event_id),
+                    MESSAGE_ID: message_id(source, delivery.message_id),
                     "Content-Type": CONTENT_TYPE,
                 },
             )

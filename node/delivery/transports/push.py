@@ -112,7 +112,7 @@ class PushTransport:
             email = mail_content.about(event, state, reader)
         if email is None:
             return None
-        message = {"title": email.subject, "body": email.opening, "tag": delivery.event_id}
+        message = {"title": email.subject, "body": email.opening, "tag": delivery.message_id}
         return msgspec.json.encode({**message, "data": {"booking_id": email.booking_id or None}})
 
     async def close(self) -> None:

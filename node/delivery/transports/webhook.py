@@ -2,7 +2,7 @@
 
 - 2xx is success, regardless of the body. 410 means that the endpoint is gone, so the webhook is disabled. Any other status is a
   failure and is retried. Redirects are never followed, because the receiver must not choose the next target.
-- `webhook-id` is the event's id, the same on every attempt, so a receiver can drop duplicates. `webhook-timestamp` is the time
+- `webhook-id` is `message_id`, the same on every attempt, so a receiver can drop duplicates. `webhook-timestamp` is the time
   of the attempt. The signature covers both, and the exact bytes of the body.
 - A chat webhook gets a line of text in the chat's payload format (`chat/messages.py`), and only for events that have such a message.
 - Otherwise the body is a CloudEvent in structured mode (CloudEvents HTTP binding 1.0, section 3.2).
@@ -213,7 +213,7 @@ class WebhookTransport:
             return Retry(
                 "its key came from a line that is no longer in the secret file: rotate it", away=True
             )
-        message = WebhookMessage(delivery.event_id, delivery.now_ms, msgspec.json.encode(delivery.cloud))
+        message = WebhookMessage(delivery.message_id, delivery.now_ms, msgspec.json.encode(delivery.cloud))
         webhook = chat_urls.unsealed(self._keys.secret, delivery.state, sink.id, sink.webhook)
         if webhook is None:
             return Retry(chat_urls.LOST, away=True)
@@ -221,7 +221,7 @@ class WebhookTransport:
             line = line_about(delivery.event, delivery.state, webhook.language or "en")
             if line is None:  # A replayed dead letter may be an event that has no chat message.
                 return Delivered()
-            message = chat_message(webhook, delivery.event_id, delivery.now_ms, line)
+            message = chat_message(webhook, delivery.message_id, delivery.now_ms, line)
         try:
             response = await self._poster.post(webhook.url, message, keys)
         except PostFailedError as error:

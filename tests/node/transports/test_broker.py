@@ -8,12 +8,14 @@ import json
 import signal
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import nats
 import pytest
 import trustme
+from msgspec import structs
 from nats.js import JetStreamContext
 from nats.js.api import StreamConfig
 
@@ -21,6 +23,7 @@ from deskraft.node.config.delivery import Nats, NatsTls
 from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.nats import NatsTransport, covers, message_id
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from scripts.tools.ports import free_port
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from tests.node.transports.support.deliveries import broker_delivery
@@ -309,3 +312,14 @@ def test_stream_subject_pattern_must_cover_all_cluster_subjects(pattern: str, ta
 
 def test_message_ids_differ_between_clusters() -> None:
     assert message_id("a", "1.0") != message_id("b", "1.0")
+
+
+async def test_events_of_two_restores_are_not_dropped_as_duplicates(tmp_path: Path) -> None:
+    first = broker_delivery(INDEX_STRIDE + 1)
+    second = replace(first, event=structs.replace(first.event, at_ms=first.event.at_ms + 1))
+    async with nats_server(tmp_path) as server, transport(Nats((server.url,))) as publisher:
+        for delivery in (first, first, second):
+            await insist(publisher, delivery)
+        async with looking(server) as stream:
+            ids = [message.headers["Nats-Msg-Id"] for message in await all_of(stream)]
+    assert ids == [f"demo/100000001.0.{delivery.event.at_ms}" for delivery in (first, second)]
