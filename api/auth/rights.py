@@ -82,7 +82,7 @@ def acts_for(state: State, user: User, owner_id: str) -> bool:
 
 
 def listed_owner(state: State, user: User, owner_id: str | None) -> str:
-    """Return the id of the user whose series or waitlist entries to list, by default the caller.
+    """Return the id of the user whose bookings, series or waitlist entries to list, by default the caller.
 
     Raises `ApiError` unless the caller acts for that user or is staff of some space.
     """

@@ -130,7 +130,7 @@ TABLE = [
     Row(f"GET {COST}&booking_id={{meeting}}", MANAGERS),
     Row("GET /api/v1/spaces/hq/availability?date=2026-12-01&booking_id={meeting}", MANAGERS),
     # Alice's lists.
-    only({OWNER, DEPUTY}, "GET /api/v1/bookings?user_id={alice}"),
+    only(MANAGERS, "GET /api/v1/bookings?user_id={alice}", get_nothing={OTHER_STAFF}),
     only({OWNER, DEPUTY, ADMIN}, "GET /api/v1/me/week?user_id={alice}"),
     only(MANAGERS, "GET /api/v1/series?user_id={alice}", get_nothing={OTHER_STAFF}),
     only(MANAGERS, "GET /api/v1/waitlist?user_id={alice}", get_nothing={OTHER_STAFF}),

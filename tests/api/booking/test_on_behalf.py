@@ -74,6 +74,20 @@ async def test_staff_or_delegate_manages_waitlist_entry_for_user(node: Node, kin
     assert [each["status"] for each in await get_items(node, BOOKINGS, alice)] == ["confirmed"]
 
 
+async def test_staff_list_a_members_bookings_only_while_they_are_staff_of_the_space(node: Node) -> None:
+    alice, admin = await node.user(), await node.admin()
+    clerk = await create_staff_or_deputy(node, "staff", alice)
+    booking = await create_booking(node, alice, subject="Interview")
+    path = f"{BOOKINGS}?user_id={await id_of(node, alice)}"
+    for reader in (clerk, admin):
+        (listed,) = await get_items(node, path, reader)
+        assert listed["id"] == booking["id"]
+        assert "Interview" not in str(listed)
+    staff_path = f"/api/v1/admin/users/{await id_of(node, clerk)}/staff"
+    assert (await node.post(staff_path, {"staff_of": ["berlin"]}, admin)).status == 204
+    assert await get_items(node, path, clerk) == []
+
+
 async def test_other_users_and_staff_of_other_spaces_cannot_act_on_behalf(node: Node) -> None:
     alice, eve, elsewhere = await node.user(), await node.user("eve"), await create_clerk(node, "berlin")
     whose = {"user_id": await id_of(node, alice)}
@@ -88,7 +102,7 @@ async def test_other_users_and_staff_of_other_spaces_cannot_act_on_behalf(node: 
             await expect_problem(await node.post(f"{series}/{action}", body, token), 404, "series-not-found")
         await expect_problem(await node.get(entry, token), 404, "waiting-not-found")
         await expect_problem(await node.post(entry + "/leave", None, token), 404, "waiting-not-found")
-    for path in (SERIES, WAITLIST):
+    for path in (BOOKINGS, SERIES, WAITLIST):
         await expect_problem(await node.get(f"{path}?user_id={whose['user_id']}", eve), 403, "forbidden")
         assert await get_items(node, f"{path}?user_id={whose['user_id']}", elsewhere) == []
     answer = await node.post(SERIES, WEEKLY | {"user_id": "nobody"}, await node.admin())
