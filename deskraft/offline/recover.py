@@ -148,6 +148,7 @@ def recover(
             )
             sys.exit(context.EXIT_REFUSED)
         interruption.note(new.half_written() if out else _HALF_RECOVERED)
+        ended_tokens = _ended_service_tokens(survivor)  # The recovery deletes them from the state.
         recovered = make_cluster(survivor, config, leap)
         files, next_steps = new.deliver()
     except (StorageError, OSError) as error:
@@ -160,6 +161,7 @@ def recover(
     context.show(
         {
             **_summary(survivor, reports),
+            "ended_service_tokens": ended_tokens,
             "founding": cluster.founding,
             "begins_at": cluster.index,
             "time_leap": consent.as_json(),
@@ -216,7 +218,20 @@ def _summary(survivor: Survivor, reports: list[Examined]) -> dict[str, object]:
         "version": version_needed(survivor.state),
         "missing_segments": survivor.missing_segments,
         "ends_credentials": not survivor.keeps_sessions,
+        "ended_service_tokens": _ended_service_tokens(survivor),
     }
+
+
+def _ended_service_tokens(survivor: Survivor) -> list[str]:
+    """Describe the service accounts' tokens that the recovery will end."""
+    if survivor.keeps_sessions:
+        return []
+    accounts = survivor.state.accounts
+    return sorted(
+        f"{accounts.users[token.user_id].login}: {token.name} ({', '.join(token.scopes + token.space_ids)})"
+        for token in accounts.tokens.values()
+        if token.user_id in accounts.services and token.expires_at_ms > survivor.state.now_ms
+    )
 
 
 def _describe_effects(survivor: Survivor) -> str:
@@ -242,6 +257,9 @@ def _describe_effects(survivor: Survivor) -> str:
             "ENDED: all sessions, access tokens (those of service accounts too), invitations and password reset links. "
             "Repeat any block, demotion or erasure that may have been lost."
         )
+    if tokens := _ended_service_tokens(survivor):
+        lines.append("REPLACE these service tokens afterwards, with deskraft token create --service LOGIN:")
+        lines += [f"  {token}" for token in tokens]
     lines += [
         f"MISSING: segment {number} of the archive. Booking will work; history, backups and new nodes will not, until you "
         f"supply an intact copy of the file or run: deskraft cluster give-up-segment {number}"

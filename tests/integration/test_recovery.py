@@ -9,7 +9,7 @@ from pathlib import Path
 
 from deskraft.client._async_client import Client
 from deskraft.client.receipts import compare
-from deskraft.node.storage.new_cluster import INDEX_STRIDE
+from deskraft.statemachine.event_log import INDEX_STRIDE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from tests.integration.support.clusters import make_sample_bookings, run_deskraft
@@ -27,6 +27,8 @@ async def test_cluster_is_recovered_from_sole_survivor(tmp_path: Path) -> None:
             await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             await client.send("POST", INVITATIONS, {}, dict)
             token = await client.send("POST", "/api/v1/me/tokens", TOKEN, dict)
+            service = await client.add_service_account("lights")
+            await client.make_service_token(service.id, "Hall", ["bookings:read"])
         bearer = {"Authorization": f"Bearer {token['token']}"}
         async with cluster.session.get(f"{cluster.urls[0]}/api/v1/me", headers=bearer) as answer:
             assert answer.status == 200
@@ -63,12 +65,14 @@ async def test_cluster_is_recovered_from_sole_survivor(tmp_path: Path) -> None:
             and "LOST: any later writes that n2 and n3" in output
         ), output
         assert "ENDED: all sessions, access tokens" in output and "invitations" in output, output
+        assert "\n  lights: Hall (bookings:read)\n" in output, output
         assert [folder.name for folder in (tmp_path / "data").iterdir()] == ["n1"]
         code, output = await run_deskraft(cluster, *recover, "--yes", "--json", home=home)
         assert code == 0, output
         body = json.loads(output)
         assert (body["survivor"], body["index"], body["lost_members"]) == ("n1", index, ["n2", "n3"])
         assert list(body["kept"]) == [str(survivor.data_dir)]
+        assert body["ended_service_tokens"] == ["lights: Hall (bookings:read)"]
 
         for node in cluster:
             node.start()
