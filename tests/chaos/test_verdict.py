@@ -106,3 +106,13 @@ async def test_fault_whose_set_up_failed_is_an_error(monkeypatch: pytest.MonkeyP
 )
 def test_last_line_names_the_kind_of_failure(verdict: Verdict, line: str) -> None:
     assert verdict.line("seed 1") == line
+
+
+@pytest.mark.parametrize(("share", "requests", "nines"), [(1.0, 1000, 3), (0.99, 1000, 2), (1.0, 0, 0)])
+def test_availability_has_no_more_nines_than_its_requests_can_show(share, requests, nines) -> None:
+    assert service.nines(share, requests) == pytest.approx(nines)
+
+
+def test_only_requests_to_a_node_during_its_outage_count_as_sent_to_a_down_node() -> None:
+    faults = [InjectedFault("kill", ("n1",), 10, 20, down=True), InjectedFault("clock", ("n2",), 10, 20)]
+    assert service.sent_to_down_nodes([("n1", 9), ("n1", 15), ("n2", 15), ("n1", 21)], faults) == 1

@@ -31,7 +31,7 @@ from scripts.tools.chaos.clients import HttpWorker
 from scripts.tools.chaos.faults.archive import archive_metrics
 from scripts.tools.chaos.verdict import Verdict
 from scripts.tools.chaos.workload import KeyedWrite, Workload
-from scripts.tools.checkers.history import Listed, Operation, ReadUser
+from scripts.tools.checkers.history import Book, Listed, Operation, ReadUser
 from scripts.tools.checkers.linearizability import check_history
 from scripts.tools.checkers.sessions import check_sessions
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
@@ -215,10 +215,29 @@ def check_client_history(operations: Sequence[Operation], verdict: Verdict) -> N
         verdict.safety.append(report.explanation)
     elif not report.ok:
         verdict.errors.append(report.explanation)
+    verdict.is_linearizable = report.ok
     verdict.safety += check_sessions(operations)[:20]
     if not any(operation.answer == "ok" for operation in operations):
         verdict.errors.append("the history has no acknowledged write, so it proves nothing")
     verdict.checked |= {"operations": len(operations), "parts": len(report.verdicts), "steps": report.steps}
+    verdict.checked["acknowledged_bookings"] = sum(
+        isinstance(operation.request, Book) and operation.answer == "ok" for operation in operations
+    )
+    verdict.checked["races"] = _races(operations)
+
+
+def _races(operations: Sequence[Operation]) -> int:
+    """Count the slots for which two answered bookings were under way at the same moment."""
+    last_returned: dict[tuple[str, int], float] = {}
+    contested = set()
+    for operation in sorted(operations, key=lambda operation: operation.invoked):
+        if operation.answer is None or not isinstance(operation.request, Book):
+            continue
+        slot = operation.request.seat, operation.request.start
+        if operation.invoked < last_returned.get(slot, 0.0):
+            contested.add(slot)
+        last_returned[slot] = operation.returned
+    return len(contested)
 
 
 def check_processes(cluster: ProcessCluster, verdict: Verdict) -> None:

@@ -278,6 +278,8 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     verdict.safety += consumers.check(workload.history.operations)
     verdict.behaviour += workload.history.violations
     verdict.checked |= {"paid_bookings": passes.bookings, "archive_reads": workload.history.archive_reads}
+    sent = [(call.node, call.began) for call in calls]
+    verdict.checked["sent_to_down_nodes"] = service.sent_to_down_nodes(sent, nemesis.faults)
     verdict.not_judged += not_injected
     # Exclude the warm-up, when all clients register at once.
     measured = [call for call in calls if call.began >= until - plan.seconds]
@@ -487,6 +489,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _print_results(outcome: Outcome) -> None:
     for failure in (*outcome.verdict.violations[:5], *outcome.verdict.errors[:5]):
         print(failure)
+    print(outcome.verdict.coverage())
     held = ", ".join(f"{id_} {'/'.join(map(str, mib))}" for id_, mib in outcome.figures["memory_mib"].items())
     print(f"Memory in MiB before, at the end, and after a restart: {held}")
     print("Latency of honest requests, which only --requirements and ./scripts/bench --check judge:")

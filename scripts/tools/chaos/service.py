@@ -45,6 +45,20 @@ def percent(share: float) -> str:
     return f"{math.floor(share * 1e5) / 1e3:g} %"
 
 
+def nines(share: float, requests: int) -> float:
+    """Return an availability in nines. A thousand requests can show three nines at most."""
+    return -math.log10(max(1 - share, 1 / max(1, requests)))
+
+
+def sent_to_down_nodes(sent: Iterable[tuple[str, float]], faults: Sequence[InjectedFault]) -> int:
+    """Count the requests, given as (node id, moment), that went to a node while it could not serve."""
+    outages = [fault for fault in faults if fault.down]
+    return sum(
+        any(node in fault.members and fault.began <= moment < fault.ended for fault in outages)
+        for node, moment in sent
+    )
+
+
 def recoveries(calls: Sequence[Call], faults: Sequence[InjectedFault], kinds: Sequence[str]) -> list[float]:
     """Return the seconds from each leader fault until the first write that was sent after the fault is acknowledged."""
     writes = sorted(

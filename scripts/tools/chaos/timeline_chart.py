@@ -50,7 +50,7 @@ BINS = 600  # Maximum number of time bins in the upper panels.
 SILENCE_SECONDS = 1.0  # A member's lane shows a gap after this long without a status response.
 STEPS_SECONDS = (5, 10, 30, 60, 120, 300, 600, 1800)  # Candidate intervals between ticks on the time axis.
 NAMED_FAULTS = 45  # Faults are labelled only up to this count; more labels would overlap.
-MAX_NINES = 6.0  # Bar height, in nines, for 100 % availability.
+MAX_NINES = 6.0  # The height of the tallest bar.
 STYLE: Any = {
     "font.family": "DejaVu Sans", "font.size": 9, "axes.edgecolor": LINE, "axes.labelcolor": QUIET,
     "xtick.color": QUIET, "ytick.color": QUIET, "text.color": INK, "axes.titlesize": 10, "axes.titleweight": "bold",
@@ -277,15 +277,16 @@ def _draw_errors(axis: Any, timeline: Timeline) -> None:
 
 
 def _draw_availability(axis: Any, outcome: Outcome) -> None:
+    figures = outcome.figures
     shares = {
-        "healthy nodes\n(judged)": outcome.figures["healthy"]["served"],
-        "Python client, also\nwithout a majority": outcome.figures["library_answered"],
+        "healthy nodes\n(judged)": (figures["healthy"]["served"], figures["healthy"]["asked"]),
+        "Python client, also\nwithout a majority": (figures["library_answered"], figures["library_calls"]),
     }
-    for row, (name, share) in enumerate(shares.items()):
-        height = MAX_NINES if share >= 1 else -math.log10(1 - share)
-        axis.bar(row, min(height, MAX_NINES), width=0.55, color=ANSWERED if row == 0 else "#5b86b5")
+    for row, (name, (share, requests)) in enumerate(shares.items()):
+        height = min(service.nines(share, requests), MAX_NINES)
+        axis.bar(row, height, width=0.55, color=ANSWERED if row == 0 else "#5b86b5")
         shown = service.percent(share)
-        axis.text(row, min(height, MAX_NINES) + 0.08, shown, ha="center", fontsize=9, weight="bold")
+        axis.text(row, height + 0.08, shown, ha="center", fontsize=9, weight="bold")
         axis.text(row, -0.18, name, ha="center", va="top", fontsize=8.5, color=QUIET)
     axis.set_ylim(0, MAX_NINES + 0.7)
     axis.set_xlim(-0.6, 1.6)

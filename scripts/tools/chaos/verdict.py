@@ -20,6 +20,7 @@ class Verdict:
     # Short names of what the run did not cover, such as a fault that this machine cannot inject.
     not_judged: list[str] = field(default_factory=list)
     checked: dict[str, int] = field(default_factory=dict)
+    is_linearizable: bool = False  # The checker has found a valid order of the clients' history.
 
     @property
     def violations(self) -> list[str]:
@@ -64,6 +65,16 @@ class Verdict:
         if self.not_judged:
             parts.append(f"NOT JUDGED: {', '.join(dict.fromkeys(self.not_judged))}")
         return "; ".join(parts)
+
+    def coverage(self) -> str:
+        """Return the console's lines on what the run checked."""
+        counts = self.checked
+        result = "is" if self.is_linearizable else "was NOT shown to be"
+        return (
+            f"Checked {counts['acknowledged_bookings']:,} bookings and {counts['races']:,} races for a seat\n"
+            f"The history of {counts['operations']:,} operations {result} linearizable\n"
+            f"Requests that went to a node that was down: {counts['sent_to_down_nodes']:,}"
+        )
 
     def figures(self) -> dict[str, Any]:
         """Return the verdict's fields of result.json."""

@@ -178,7 +178,7 @@ def main(argv: Sequence[str]) -> int:
     for failure in outcome.verdict.failures[:10]:
         print(failure.partition("\n")[0])  # The report has the details.
     print(f"\n{table.as_text(outcome.rows, shutil.get_terminal_size().columns)}\n")
-    print(*_notes(outcome), sep="\n")
+    print(outcome.verdict.coverage(), *_notes(outcome), sep="\n")
     print(f"picture: {arguments.report / 'timeline.png'}")
     print(f"report: {arguments.report / 'report.html'}")
     print(outcome.verdict.line(_summary(plan, outcome)))

@@ -22,6 +22,7 @@ from deskraft.client._async_client import Client
 from deskraft.client._transport import Answer
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.client.models import Booking
+from scripts.tools.chaos import service
 from scripts.tools.chaos.clients import log_position
 from scripts.tools.chaos.faults.nemesis import InjectedFault
 from scripts.tools.chaos.service import HEALED_SECONDS
@@ -99,13 +100,17 @@ def _listed(booking: Booking) -> Listed:
     return Listed(booking.id, booking.status, seat, start)
 
 
-def _observed_client(urls: Sequence[str], rng: random.Random) -> Client:
-    """Return a client that notes each 429 and 5xx in `_error_responses`, because its retries would hide them."""
+def _observed_client(urls: Sequence[str], rng: random.Random, attempts: list[tuple[str, float]]) -> Client:
+    """Return a client that notes what its retries would hide.
+
+    Each attempt's URL and moment go to `attempts`, and each 429 and 5xx to `_error_responses`.
+    """
     client = Client(urls, random=rng)
     send = client._caller._send
 
-    async def observed_send(*args: Any, **kwargs: Any) -> Answer:
-        response = await send(*args, **kwargs)
+    async def observed_send(url: str, *args: Any, **kwargs: Any) -> Answer:
+        attempts.append((url, time.monotonic()))
+        response = await send(url, *args, **kwargs)
         if response.status == 429 or response.status >= 500:
             _error_responses.get([]).append(response)
         return response
@@ -130,9 +135,11 @@ class Load:
         self._history = history
         self._faults = faults
         self._rng = random.Random(seed)
+        self._attempts: list[tuple[str, float]] = []
         self._members = [
             Member(
-                f"member{number}", _observed_client(list(urls.values()), random.Random(f"{seed} {number}"))
+                f"member{number}",
+                _observed_client(list(urls.values()), random.Random(f"{seed} {number}"), self._attempts),
             )
             for number in range(people)
         ]
@@ -150,6 +157,11 @@ class Load:
         await member.client.login(member.login, PASSWORD)
         member.user_id = user.id
         self._history.passwords[user.id] = member.login
+
+    def sent_to_down_nodes(self) -> int:
+        """Return how many attempts went to a node that was killed or hung."""
+        sent = ((self._node_at.get(url, ""), moment) for url, moment in self._attempts)
+        return service.sent_to_down_nodes(sent, self._faults)
 
     def people_on(self, url: str) -> int:
         """Return how many people's clients send their next call to this node."""

@@ -209,6 +209,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         await checker.final_reads(cluster, workload, cluster.session, verdict)
         checker.check_processes(cluster, verdict)
     checker.check_client_history(history.operations, verdict)
+    verdict.checked["sent_to_down_nodes"] = load.sent_to_down_nodes()
     rows = [
         table.consistent(history.operations, [slot.in_history for slot in load.races], verdict),
         table.available(timeline.calls, verdict),
