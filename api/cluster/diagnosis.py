@@ -11,18 +11,19 @@ from deskraft import operating_system
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.failures import own_failures
 from deskraft.api.cluster.health import INSIDERS, require_local_or_admin
+from deskraft.api.cluster.setup import spaces_without_limits
 from deskraft.api.cluster.shifted_bookings import shifted_spaces
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.imports.closing_days.public_holidays import last_holiday_year
+from deskraft.node.config.cluster_file import Config
 from deskraft.node.delivery.mail.mailboxes import MailGroups
 from deskraft.node.time_zones import own_offsets
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Event
-from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from deskraft.timezone_data import knows_timezone, timezone_data
 from deskraft.wire.cluster import CertificateView, DiagnosisView, UndeliveredMailView
@@ -99,8 +100,20 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         failures=own_failures(services),
         holiday_years=_holiday_years(replica.state),
         shifted_spaces=await shifted_spaces(replica.state, replica.now_ms()),
+        leader_settings=_leader_settings(services.config),
     )
     return json_response(view, replica.applied_index)
+
+
+def _leader_settings(config: Config) -> dict[str, bool]:
+    """Return only whether each setting is present, because the values may hold secrets."""
+    return {
+        "smtp": config.outbox.smtp is not None,
+        "nats": config.outbox.nats is not None,
+        "s3": config.s3 is not None,
+        "syslog": config.outbox.syslog is not None,
+        "outbox.webhook_allow": bool(config.outbox.webhook_allow),
+    }
 
 
 async def _unused_timezones(state: State, zones: set[str]) -> dict[str, str]:
@@ -172,17 +185,4 @@ def _unlimited_spaces(state: State) -> list[str]:
     """Return the ids of spaces without booking limits, in which anyone could register and book every seat."""
     if state.registration.rule.registration != "open" or state.sso.break_glass:
         return []
-    space_ids = []
-    for space_id in state.spaces.by_id:
-        rules = rules_of(state, space_id)
-        policy = rules.policy
-        counts = (
-            policy.live_bookings
-            or policy.daily_bookings
-            or policy.one_seat_at_a_time
-            or policy.one_seat_everywhere
-        )
-        hours = policy.daily_minutes or policy.weekly_minutes or policy.monthly_minutes
-        if not (rules.retired or counts or hours or policy.approval_minutes):
-            space_ids.append(space_id)
-    return space_ids
+    return spaces_without_limits(state)

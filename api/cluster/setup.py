@@ -13,6 +13,7 @@ from deskraft.api.core.views.serializers import sends_mail
 from deskraft.node.config.placeholder import placeholder_id
 from deskraft.statemachine.accounts.addresses import has_joined
 from deskraft.statemachine.accounts.users.rules import is_erased
+from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import SetupView
 
@@ -34,8 +35,27 @@ async def setup(context: RequestContext, _: None) -> web.Response:
         has_public_url=bool(config.web.public_url),
         has_second_factor=user.id in state.accounts.factors,
         has_space=bool(state.spaces.by_id.keys() - {placeholder_id(state)}),
+        unlimited_spaces=spaces_without_limits(state),
     )
     return json_response(view, context.index)
+
+
+def spaces_without_limits(state: State) -> list[str]:
+    """Return the ids of the spaces in which one member could book every seat."""
+    space_ids = []
+    for space_id in state.spaces.by_id:
+        rules = rules_of(state, space_id)
+        policy = rules.policy
+        counts = (
+            policy.live_bookings
+            or policy.daily_bookings
+            or policy.one_seat_at_a_time
+            or policy.one_seat_everywhere
+        )
+        hours = policy.daily_minutes or policy.weekly_minutes or policy.monthly_minutes
+        if not (rules.retired or counts or hours or policy.approval_minutes):
+            space_ids.append(space_id)
+    return space_ids
 
 
 def _has_second_person(state: State, own_id: str) -> bool:

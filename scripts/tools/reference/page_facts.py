@@ -29,12 +29,12 @@ from deskraft.statemachine.booking.policy_refusals import POLICY_REFUSALS, cause
 from deskraft.statemachine.spaces.spaces.model import Attribute
 from deskraft.statemachine.spaces.spaces.seat_fields import FieldKind
 from deskraft.wire import expiries, failures
-from deskraft.wire.spaces import WEEKDAYS
+from deskraft.wire.spaces import FIRST_LIMITS, WEEKDAYS
 
 NOTICE = "// Generated from the server's declarations by scripts/make_reference.py. Do not edit.\n\n"
 LINE_WIDTH = 110  # As in biome.json, so that the formatter leaves the modules unchanged.
 
-Facts = Mapping[str, int | Sequence[str] | Mapping[str, str]]
+Facts = Mapping[str, int | Sequence[str] | Mapping[str, str | int]]
 
 _FOR_MEMBERS: Facts = {
     "ATTRIBUTES": get_args(Attribute),
@@ -68,6 +68,7 @@ _FOR_ADMINISTRATORS: Facts = {
     "DATE_FIELDS": DATE_FIELDS,
     "DATE_ORDERS": ORDERS,
     "ENCODINGS": ENCODINGS,
+    "FIRST_LIMITS": FIRST_LIMITS,
     "FACTOR_POLICIES": get_args(RequiredOf),
     "FIELD_KINDS": get_args(FieldKind),
     "FIRST_LOG_INS": get_args(FirstLogIn),
@@ -90,7 +91,7 @@ _FOR_ADMINISTRATORS: Facts = {
 }
 
 
-def _declaration(name: str, value: int | Sequence[str] | Mapping[str, str]) -> str:
+def _declaration(name: str, value: int | Sequence[str] | Mapping[str, str | int]) -> str:
     if isinstance(value, Mapping):
         return f"// biome-ignore format: generated\nexport const {name} = {json.dumps(value, ensure_ascii=False)};\n"
     line = f"export const {name} = {json.dumps(value)};\n"

@@ -39,6 +39,8 @@ export const ENCODINGS = [
   "utf-16",
   "utf-16-be",
 ];
+// biome-ignore format: generated
+export const FIRST_LIMITS = {"horizon_days": 30, "live_bookings": 30};
 export const FACTOR_POLICIES = ["nobody", "admins", "staff", "everybody"];
 export const FIELD_KINDS = ["flag", "number", "choice"];
 export const FIRST_LOG_INS = ["by-registration", "create", "approve"];

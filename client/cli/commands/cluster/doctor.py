@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 LOG_BYTES = 4 << 20  # How much of the end of each log file goes into a support bundle.
 CHECKED = (
-    "spare nodes, addresses, clocks, secrets, versions, certificates, disks, speed, files, memory, backups, time zones, "
+    "spare nodes, addresses, clocks, secrets, settings, versions, certificates, disks, speed, files, memory, backups, time zones, "
     "registration, mail, sinks, holidays"
 )
 # Configuration files and logs may contain secrets.
@@ -44,7 +44,7 @@ def doctor() -> None:
     """Diagnose current and imminent problems, and suggest fixes.
 
     The command checks that the cluster survives a failure. It compares the nodes' clocks, addresses, secrets,
-    versions, certificates, disks, open files, memory and time zones, checks backups, registration,
+    settings, versions, certificates, disks, open files, memory and time zones, checks backups, registration,
     undelivered emails, sinks and public holidays, and tests event streams through public_url. It changes
     nothing. It needs an administrator, except on a node's own machine. The exit status is 1 if there are
     findings, otherwise 0.

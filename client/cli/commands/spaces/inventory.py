@@ -10,6 +10,7 @@ from deskraft.client.cli import completion, context, render
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
 from deskraft.client.cli.commands.spaces.seats import seat
 from deskraft.client.seat_lists import seat_names
+from deskraft.wire.spaces import FIRST_LIMITS
 
 _space = click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 _attributes = click.option(
@@ -120,12 +121,18 @@ def setup() -> None:
       deskraft space setup
     """
     status = context.run(lambda client: client.premises.setup(), explain)
+    limits = " ".join(f"--{name.replace('_', '-')} {value}" for name, value in FIRST_LIMITS.items())
     table = render.table("Step", "Next")
     for step, done, next_action in (
         (
             "Space",
             status.has_space and status.placeholder_space_id is None,
             "log in on the page, or: deskraft space create",
+        ),
+        *(
+            (f"Limits of {space_id}", False, f"deskraft space policy {space_id} {limits}")
+            for space_id in status.unlimited_spaces
+            if space_id != status.placeholder_space_id
         ),
         ("Users", status.has_members, "invite people on the page"),
         ("Mail", status.has_mail, "set smtp in cluster.yml"),

@@ -3,15 +3,11 @@
 import { el } from "../../../lib/dom.js";
 import { api } from "../../../lib/requests.js";
 import { change, changedOf, fieldset, t, whenChanged } from "../common.js";
+import { FIRST_LIMITS } from "../facts.js";
 import { limitFields } from "../limits.js";
 import { domainsField } from "../registration.js";
 import { DEFAULTS, isCoworking, optionsField, PRIVATE, privacyFor } from "./kinds.js";
 
-/**
- * Default limits. They stop one member from booking up the office, but still allow a desk and a meeting room at the
- * same time.
- */
-const FIRST_LIMITS = { horizon_days: 30, live_bookings: 30 };
 /** Rooms can be booked further ahead than desks, because a standing meeting runs for months. */
 const ROOM_HORIZON_DAYS = 365;
 /** The policy for each thing that a coworking can sell. */
