@@ -18,6 +18,7 @@ from deskraft.client.models import (
     Calendar,
     Calendars,
     CheckInRule,
+    EarlierWrite,
     GivenUp,
     Moved,
     Planned,
@@ -367,6 +368,10 @@ class Bookings(BaseClient):
     async def booking(self, booking_id: str) -> Booking:
         """Return a booking. Raises Refused with status 404 if it does not exist or the caller may not see it."""
         return await self._read(_booking_path(booking_id), Booking, signed=True)
+
+    async def outcome(self, of_key: str) -> EarlierWrite:
+        """Return the outcome of your write with this idempotency key. Raises Refused (404) if there is none."""
+        return await self.send("GET", "/api/v1/outcome", None, EarlierWrite, query={"key": of_key})
 
     async def bookings_page(
         self,

@@ -94,6 +94,7 @@ Suggestion = bookings.SuggestionView
 Suggestions = bookings.SuggestionsView
 Waiting = bookings.WaitingView
 Waitings = bookings.WaitingsView
+EarlierWrite = bookings.EarlierWriteView
 
 Cluster = cluster.ClusterStatus
 Member = cluster.MemberStatus

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.accounts import name_words
-from deskraft.client.cli import terminal
+from deskraft.client.cli import repeats, terminal
+from deskraft.client.cli.typed_arguments import WHOLE_ID
 from deskraft.client.errors import Refused
 
 if TYPE_CHECKING:
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
 async def find_user_id(client: Client, who: str) -> str:
     """Resolve `who` for an administrator, as `People.find` does."""
     user_id = await client.people.find(who)
+    if user_id == who and not WHOLE_ID.fullmatch(who):
+        repeats.note_unknown_name()
     if "@" in who:
         _warn_of_rivals(who, user_id, [profile async for profile in client.people.users(search=who)])
     return user_id

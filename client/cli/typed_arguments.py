@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from deskraft.client.cli import completion, context
+from deskraft.client.cli import completion, context, repeats
 from deskraft.client.cli.relative_dates import day_in, day_of, spaces_meant
 from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.errors import Refused
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from deskraft.client.models import Booking, Space
 
 _ID_END = re.compile(r"[0-9a-fA-F-]{4,35}")
-_WHOLE_ID = re.compile(r"[0-9a-fA-F-]{36}")
+WHOLE_ID = re.compile(r"[0-9a-fA-F-]{36}")
 _LIVE = ("confirmed", "requested")
 # How many of the caller's newest bookings are searched for an id suffix or a seat.
 MAX_BOOKINGS_SEARCHED = 1_000
@@ -123,6 +123,8 @@ class _Arguments:
 def _only(matches: Sequence[str], text: str, what: str) -> str:
     if len(matches) > 1:
         raise click.UsageError(f"{text!r} matches several {what}: {', '.join(matches)}")
+    if not matches:
+        repeats.note_unknown_name()
     return matches[0] if matches else text
 
 
@@ -183,7 +185,7 @@ async def booking_id_or_seat(client: Client, text: str) -> str:
     Raises `click.ClickException` if several bookings match. If none does, `text` is returned unchanged so that the cluster
     reports the error.
     """
-    if _WHOLE_ID.fullmatch(text):
+    if WHOLE_ID.fullmatch(text):
         return text
     booking_id = await booking_id_of(client, text)
     live = [booking for booking in await _newest(client, "upcoming") if booking.status in _LIVE]
@@ -197,7 +199,10 @@ async def booking_id_or_seat(client: Client, text: str) -> str:
         raise click.UsageError(
             f"{text} matches several bookings; add the date, or give an id:{''.join(lines)}"
         )
-    return matches[0].id if matches else booking_id
+    if matches:
+        return matches[0].id
+    earlier = await repeats.earlier_booking(client) if booking_id == text else None
+    return earlier.id if earlier else booking_id
 
 
 async def booking_at(client: Client, seat: str, day: str, clock: str | None) -> Booking:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
-from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
+from deskraft.client.cli import completion, context, hints, render, repeats, terminal, typed_arguments
 from deskraft.client.cli.commands.booking import lost_refunds, own_seat
 from deskraft.client.cli.pass_amounts import shortfall_text
 from deskraft.client.cli.people import named
@@ -223,7 +223,9 @@ def book(
     async def work(client: Client) -> Booking:
         user_id = None if login is None else await user_id_of(client, login)
         candidates = [(space_id, seat)]
-        if seat == ANY:
+        if seat == ANY and (earlier := await repeats.earlier_booking(client)):
+            candidates = [(earlier.space_id, earlier.seat_id)]
+        elif seat == ANY:
             slot_count = None if part else slots
             suggest = partial(
                 client.suggestions, date, time, part=part, slots=slot_count, space_id=space_id, attributes=attributes, fields=fields,

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.cli import completion, context, hints, render, repeats, terminal
 from deskraft.client.cli.commands.booking import own_seat
 from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
@@ -180,7 +180,9 @@ def book(
 
     async def work(client: Client) -> Booking | Planned:
         invitees = await _invitees(client, logins, guests)
-        offer = await _offer(client, date, time, minutes, space_id, seat_id, 1 + len(invitees))
+        earlier = None if seat_id else await repeats.earlier_booking(client)
+        room = (earlier.space_id, earlier.seat_id) if earlier else (space_id, seat_id)
+        offer = await _offer(client, date, time, minutes, *room, 1 + len(invitees))
         if rule is not None:
             wish = Wish(offer.space_id, offer.seat_id, date=date, time=time, slots=offer.slots)
             return await client.rooms.book_series(
