@@ -17,6 +17,7 @@ from deskraft.statemachine.accounts.users import authorship
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.booking.past import recording as past
+from deskraft.statemachine.booking.repricing import reviews
 from deskraft.statemachine.budget import allow_upkeep
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.sinks import rules as sinks
@@ -84,6 +85,8 @@ def after_commands(tables: Tables, context: ApplyContext) -> None:
     if replaced.has_records:
         if tables.steps.upkeep(PAST):
             past.record(tables, context)
+            if tables.version >= gates.REPRICED_AT_START:
+                reviews.start(tables, context)
         replaced.clear()
 
 

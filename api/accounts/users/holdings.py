@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date
 
+from deskraft.api.accounts.users.hand_over_costs import costs_of
 from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.serializers import group_names
 from deskraft.node.delivery.icalendar import label_of
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.transfers import rules
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.assignments import days, seating
@@ -54,6 +56,9 @@ async def holdings_view(
         groups=group_names(state, state.accounts.groups_of(user_id)),
     )
     moving = KeptView() if meetings_only else everything
+    costs = []
+    if state.version >= gates.HAND_OVER_REPRICES:
+        costs = await costs_of(state, movable, user_id, receiver.id, now_ms, meetings_only=meetings_only)
     return HoldingsView(
         to=receiver.login,
         bookings=len(movable),
@@ -67,6 +72,7 @@ async def holdings_view(
         monthly_plans=0 if meetings_only else len(moving_plans),
         kept=everything if meetings_only else KeptView(monthly_plans=len(plans - moving_plans)),
         clashes=[] if meetings_only else await _clashes(state, desks, movable, receiver.id, now_ms),
+        costs=costs,
     )
 
 

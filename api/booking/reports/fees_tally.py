@@ -25,7 +25,8 @@ from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import day_at, weekdays_between
 from deskraft.statemachine.booking.assignments.model import Assignment
-from deskraft.statemachine.booking.past.model import NO_PRICING, GroupPricing, PastTerms, Pricing, Terms
+from deskraft.statemachine.booking.past.flat_rates import OWN_LIMITS, source_of
+from deskraft.statemachine.booking.past.model import NO_PRICING, GroupPricing, PastTerms, Pricing
 from deskraft.statemachine.booking.past.recording import presumed_terms, terms_of
 from deskraft.statemachine.booking.past.store import pricing_of
 from deskraft.statemachine.limits import MAX_CELL
@@ -34,8 +35,6 @@ from deskraft.statemachine.spaces.spaces.model import Offsets
 from deskraft.statemachine.state import State
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.people_report import FixedDeskPeriodView, FlatRateView
-
-_OWN_LIMITS = GroupPricing("", passes_required=False)
 
 
 class FeesTally:
@@ -124,7 +123,7 @@ class FeesTally:
                         self.payer_ids.add(user_id)
 
     def _group_view(self, group: GroupPricing) -> GroupNameView | None:
-        if group is _OWN_LIMITS:
+        if group is OWN_LIMITS:
             return None
         current = self._state.accounts.groups.get(group.group_id)
         return GroupNameView(group.group_id, current.name if current else group.name or group.group_id)
@@ -136,21 +135,8 @@ def _flat_periods(
     """Yield the start, the end and the source of each flat rate that these terms gave in a space."""
     for since_cell, until_cell, pricing in pricings:
         start, end = max(since_cell, row.since_cell), min(until_cell, row.until_cell)
-        if start < end and (source := _flat_rate_source(row.terms, space_id, pricing)):
+        if start < end and (source := source_of(row.terms, space_id, pricing)):
             yield start, end, source
-
-
-def _flat_rate_source(terms: Terms, space_id: str, pricing: Pricing) -> GroupPricing | None:
-    """Return the limits that waive the passes which the user would otherwise need, or None."""
-    choices = [group for group in pricing.groups if group.group_id in terms.groups] if terms.groups else []
-    own = dict(terms.own).get(space_id)
-    if own is not None:
-        if own:
-            return None
-        choices.insert(0, _OWN_LIMITS)
-    is_waived = bool(choices) and not choices[0].passes_required
-    is_charged = pricing.passes_required or any(group.passes_required for group in choices)
-    return choices[0] if is_waived and is_charged else None
 
 
 def _append(rates: list[FlatRateView], rate: FlatRateView, day_before: str) -> None:

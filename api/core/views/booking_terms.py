@@ -10,12 +10,14 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
-from deskraft.statemachine.booking.passes import advances
+from deskraft.statemachine.booking.passes import advances, bills
+from deskraft.statemachine.booking.passes.dues import amounts, difference
 from deskraft.statemachine.booking.passes.model import NEVER_MS, PAID_ELSEWHERE, Paid
 from deskraft.statemachine.booking.passes.units import in_units
+from deskraft.statemachine.booking.repricing.rules import coming_bill, is_waived
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
-from deskraft.wire.bookings import PaidView
+from deskraft.wire.bookings import ComingCostView, PaidView
 
 
 class Terms(NamedTuple):
@@ -23,6 +25,7 @@ class Terms(NamedTuple):
 
     cancel_by_ms: int
     paid: PaidView | None
+    will_cost: ComingCostView | None = None
 
 
 NO_TERMS = Terms(0, None)
@@ -33,21 +36,25 @@ def may_have_terms(state: State, bookings: Sequence[Booking]) -> bool:
     """Return False if none of the bookings has terms. A list asks this once, instead of calling `terms_of` for each row."""
     return not (
         state.passes.payments.keys().isdisjoint(map(_ID, bookings))
+        and not state.bookings.to_reprice
         and state.spaces.with_cutoff.isdisjoint(map(_SPACE_ID, bookings))
         and state.accounts.own_limits.keys().isdisjoint(map(_USER_ID, bookings))
     )
 
 
-def depend_on_plan(state: State, bookings: Sequence[Booking]) -> bool:
-    """Return whether one of the bookings has drawn ahead on a plan, whose later changes then alter its terms."""
+def have_unsettled_terms(state: State, bookings: Sequence[Booking]) -> bool:
+    """Return whether a change of a plan or of a flat rate can alter the terms of one of the bookings."""
     payments = filter(None, map(state.passes.payments.get, map(_ID, bookings)))
-    return any(paid.lot.drawn for payment in payments for paid in payment.paid)
+    is_drawn = any(paid.lot.drawn for payment in payments for paid in payment.paid)
+    return is_drawn or not state.bookings.to_reprice.keys().isdisjoint(map(_ID, bookings))
 
 
 def terms_of(state: State, booking: Booking, status: str) -> Terms:
     """Return the terms of a booking with this displayed status. A booking that is over has none."""
     if status not in LIVE:
         return NO_TERMS
+    if booking.id in state.bookings.to_reprice:
+        return Terms(_cancel_by_ms(state, booking), _paid(state, booking), _will_cost(state, booking))
     if booking.id not in state.passes.payments and not cutoff.may_apply(state, booking):
         return NO_TERMS
     return Terms(_cancel_by_ms(state, booking), _paid(state, booking))
@@ -100,7 +107,19 @@ def _paid(state: State, booking: Booking) -> PaidView | None:
     amount = sum(paid.lot.amount for paid in passes)
     expires_ms = min(paid.lot.expires_ms for paid in passes)
     expires_at = None if expires_ms == NEVER_MS else instant_of_ms(expires_ms)
-    return PaidView(unit, in_units(unit, amount), expires_at, is_not_covered(state, passes))
+    is_owed = is_not_covered(state, passes) and not is_waived(state, booking)
+    return PaidView(unit, in_units(unit, amount), expires_at, is_owed)
+
+
+def _will_cost(state: State, booking: Booking) -> ComingCostView | None:
+    bill = coming_bill(state, booking)
+    if bill is None:
+        return None
+    unit = (bill.dues or bills.payment_of(state, booking).dues)[-1].unit
+    costs = amounts(difference(bill.dues, bills.prepaid_dues(bill)))
+    return ComingCostView(
+        unit, in_units(unit, sum(cost for item, cost in costs.items() if item.unit == unit))
+    )
 
 
 def is_not_covered(state: State, passes: list[Paid]) -> bool:

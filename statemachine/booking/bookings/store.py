@@ -33,7 +33,7 @@ from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.scan_meter import ScanMeter
-from deskraft.statemachine.store.timers import GUEST_DUE, SERIES_DUE, Timers
+from deskraft.statemachine.store.timers import GUEST_DUE, PRICE_DUE, SERIES_DUE, Timers
 
 # Up to this many live booking ids per user and day are stored as a tuple, which every change copies.
 MAX_DAY_TUPLE = 8
@@ -75,6 +75,7 @@ class BookingStore:
         # The notes, guest names and subjects of the bookings that have any, by booking id.
         self.details: dict[str, BookingDetails] = {}
         self.continuations: dict[str, Continuation] = {}  # By booking id.
+        self.to_reprice: dict[str, None] = {}  # Ids of the bookings that are priced again at their start.
         # The remaining attributes are derived indexes and caches.
         self.ids: SplicedPages[str] = SplicedPages()  # Booking ids, in insertion order.
         # The series of each booking that joined it later, by the booking's id and creation time.
@@ -418,10 +419,27 @@ class BookingStore:
             if not self.by_user[booking.user_id]:
                 del self.by_user[booking.user_id]
         del self.by_id[booking.id]
+        if booking.id in self.to_reprice:
+            self.unmark_for_repricing(booking)
         self.details.pop(booking.id, None)
         self._leave_continued(booking)
         self.continuations.pop(booking.id, None)
         self._drop_history(booking.id)
+
+    def mark_for_repricing(self, booking: Booking) -> None:
+        """Mark a booking to be priced again. Its timer follows its start, and runs only while it is confirmed."""
+        self.to_reprice[booking.id] = None
+        self._changes.note(booking.user_id)
+        if booking.status == "confirmed":
+            self._timers.set(PRICE_DUE + booking.id, booking.start_cell * CELL_MS)
+        else:
+            self._timers.cancel(PRICE_DUE + booking.id)
+
+    def unmark_for_repricing(self, booking: Booking) -> None:
+        """Remove a booking's mark and its timer."""
+        del self.to_reprice[booking.id]
+        self._changes.note(booking.user_id)
+        self._timers.cancel(PRICE_DUE + booking.id)
 
     def details_of(self, booking: Booking) -> BookingDetails | None:
         """Return the details of a booking, archived or not."""
@@ -482,6 +500,8 @@ class BookingStore:
         self.by_id[booking.id] = booking
         if booking.id in self._meetings.by_booking:
             self._meetings.note_change(booking)
+        if booking.id in self.to_reprice:
+            self.mark_for_repricing(booking)
         self._note_change(before, _days(before))
         if _OWNER_AND_TIME(booking) != _OWNER_AND_TIME(before):
             self._note_change(booking, _days(booking))

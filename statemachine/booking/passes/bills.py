@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
@@ -14,9 +16,19 @@ from deskraft.statemachine.booking.bookings.model import Attendance, Booking, Bo
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.lost_time import Ranges
 from deskraft.statemachine.booking.passes import charge_replay, prices, principles
-from deskraft.statemachine.booking.passes.dues import Dues, difference, intersection, union, within
-from deskraft.statemachine.booking.passes.model import Cause, Payment
+from deskraft.statemachine.booking.passes.dues import (
+    Dues,
+    Item,
+    difference,
+    intersection,
+    item_of,
+    union,
+    within,
+)
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Cause, Payment
+from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MINUTES
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 Bill = tuple[Payment, Cause]  # The updated payment, and the cause recorded for any refund.
@@ -27,6 +39,23 @@ def payment_of(tables: Tables, booking: Booking) -> Payment:
     return tables.passes.payments.get(booking.id) or Payment(
         booking.id, booking.user_id, dues=(), approved_dues=(), paid=()
     )
+
+
+def prepaid_dues(payment: Payment) -> Dues:
+    """Return the dues that were paid for elsewhere. Such hours pay for the beginning of their date's time."""
+    left: Counter[Item] = Counter()
+    for paid in payment.paid:
+        if paid.account_number == PAID_ELSEWHERE:
+            left[Item(paid.key.unit, paid.space_id, paid.day)] += paid.lot.amount
+    dues: Dues = ()
+    for due in payment.dues:
+        amount = left[item_of(due)]
+        if amount > 0 and is_per_date(due.unit):
+            dues += (due,)
+        elif amount > 0:
+            dues += within((due,), 0, due.start_cell + amount // CELL_MINUTES)
+            left[item_of(due)] -= (due.end_cell - due.start_cell) * CELL_MINUTES
+    return dues
 
 
 def after_change(

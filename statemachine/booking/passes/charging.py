@@ -16,10 +16,10 @@ from heapq import nsmallest
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking import cutoff, policies
+from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Attendance, Booking, BookSeat
-from deskraft.statemachine.booking.passes import bills, charge_replay, prices
+from deskraft.statemachine.booking.passes import bills, charge_replay, plans, prices
 from deskraft.statemachine.booking.passes.dues import Dues, amounts, union, within
 from deskraft.statemachine.booking.passes.model import (
     ELSEWHERE_EXPIRY,
@@ -35,6 +35,7 @@ from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.booking.policies import LimitViolation
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Limit
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -172,6 +173,23 @@ def charge(tables: Tables, context: ApplyContext, payment: Payment, cause: Cause
     return transaction
 
 
+def settle_on_credit(transaction: Transaction, payment: Payment) -> None:
+    """Settle a bill that cannot be refused. What the balances lack is an advance on its user's own account.
+
+    Those passes are valid for the calendar month, so that the booking can still move within it.
+    """
+    shortfall = settle(transaction, payment)
+    if shortfall is None:
+        return
+    first_day = plans.month_start(min(due.day for due in payment.dues))
+    last_day = plans.month_start(first_day + plans.LONGEST_MONTH) - 1
+    key = AccountKey(payment.user_id, "", shortfall.unit)
+    lot = Lot(0, valid_from=first_day, valid_until=last_day, drawn=True)
+    transaction.overdraft = Paid(key, transaction.open(key).number, lot)
+    settle(transaction, payment)
+    transaction.overdraft = None
+
+
 def _keep_payment(tables: Tables, booking_id: str) -> None:
     """Keep a booking's existing payment after an unexpected shortfall.
 
@@ -299,6 +317,13 @@ def note_affected(tables: Tables, booking: Booking, at_ms: int) -> None:
     if payment is not None and not payment.affected_ms and tables.version >= gates.PASS_SETTLEMENT:
         tables.meter.charge(TRIAL_WORK)
         tables.passes.put_payment(replace(payment, affected_ms=at_ms))
+
+
+def note_if_disrupted(tables: Tables, booking: Booking) -> None:
+    """Mark a booking that has just been given a price, if a closure or an outage had affected it before."""
+    at_ms = min(tables.now_ms, booking.start_cell * CELL_MS)
+    if booking.id in tables.passes.payments and lost_time.is_disrupted(tables, booking, at_ms):
+        note_affected(tables, booking, at_ms)
 
 
 def note_promoted(tables: Tables, context: ApplyContext, booking: Booking) -> None:

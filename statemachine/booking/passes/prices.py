@@ -104,6 +104,14 @@ def price(tables: Tables, unit: Unit | None, want: BookSeat) -> Dues:
     return dated(tables, unit, want, start, end)
 
 
+def of_booking(tables: Tables, booking: Booking) -> Dues:
+    """Return what a stored booking would cost its owner today, in the unit in which it was paid, if any."""
+    unit = Tariff(tables, booking.user_id, booking.space_id, booking).unit_of(booking.seat_id)
+    grid = DayGrid(rules_revision="", slot_cells=booking.end_cell - booking.start_cell, windows=())
+    want = BookSeat(booking.id, booking.space_id, booking.seat_id, booking.start_cell, 1, grid)
+    return price(tables, unit, want)
+
+
 def dated(tables: Tables, unit: Unit, want: BookSeat, start_cell: int, end_cell: int) -> Dues:
     """Split a cell range into one due per local date of the space of `want`.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -68,11 +68,17 @@ def _overdrawn(overdraft: Paid, item: Item, amount: int) -> Purchase:
     return Purchase(overdraft.key, lot, item)
 
 
-def from_own_month(transaction: Transaction, user_id: str, item: Item, amount: int) -> list[Purchase]:
-    """Return purchases of up to `amount` passes from the plans' months in which the item's date lies."""
+def from_balances(
+    transaction: Transaction,
+    user_id: str,
+    item: Item,
+    amount: int,
+    may_pay: Callable[[AccountKey, Lot], bool],
+) -> list[Purchase]:
+    """Return purchases of up to `amount` passes for an item, from those of the user's lots that may pay."""
     balances = _balances(transaction, user_id, transaction.usable(user_id, item.unit), [item.day])
-    own_months = {key: [lot for lot in lots if not lot.is_pack] for key, lots in balances.items()}
-    return _take(transaction, own_months, item, amount)
+    allowed = {key: [lot for lot in lots if may_pay(key, lot)] for key, lots in balances.items()}
+    return _take(transaction, allowed, item, amount)
 
 
 def left_for(transaction: Transaction, user_id: str, accounts: list[PassAccount], day: int) -> int:

@@ -29,7 +29,7 @@ from deskraft.statemachine.booking.passes.purchases import (
     Needs,
     Purchase,
     choose_lots,
-    from_own_month,
+    from_balances,
     latest_first,
 )
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
@@ -68,12 +68,12 @@ def settle(
     if isinstance(purchases, Shortfall):
         return purchases
     if transaction.tables.version >= gates.MOVE_PREFERS_OWN_MONTH:
-        bought = [_spend(transaction, payment, purchase) for purchase in purchases]
+        bought = [spend(transaction, payment, purchase) for purchase in purchases]
         bought += _own_month_pays_first(transaction, payment, cover)
         passes = [_rebook(transaction, payment, paid, item) for paid, item in cover.used] + bought
     else:
         passes = [_rebook(transaction, payment, paid, item) for paid, item in cover.used]
-        passes += [_spend(transaction, payment, purchase) for purchase in purchases]
+        passes += [spend(transaction, payment, purchase) for purchase in purchases]
     for donor in donors:
         transaction.payments[donor.booking_id] = donor
     transaction.payments[payment.booking_id] = replace(payment, paid=tuple(passes))
@@ -114,8 +114,10 @@ def _own_month_pays_first(transaction: Transaction, payment: Payment, cover: _Co
             and not payment.approved_dues
             and transaction.source_of(paid)
         ):
-            purchases = from_own_month(transaction, payment.user_id, item, paid.lot.amount)
-        passes += [_spend(transaction, payment, purchase) for purchase in purchases]
+            purchases = from_balances(
+                transaction, payment.user_id, item, paid.lot.amount, lambda _, lot: not lot.is_pack
+            )
+        passes += [spend(transaction, payment, purchase) for purchase in purchases]
         amount = sum(purchase.lot.amount for purchase in purchases)
         if amount:
             cover.spare.append(paid.part(amount))
@@ -272,7 +274,8 @@ def _can_pay_for(paid: Paid, item: Item) -> bool:
     return paid.key.unit == item.unit and paid.lot.covers(item.day)
 
 
-def _spend(transaction: Transaction, payment: Payment, purchase: Purchase) -> Paid:
+def spend(transaction: Transaction, payment: Payment, purchase: Purchase) -> Paid:
+    """Charge a purchase for a payment's booking, and return the passes."""
     key, lot, item = purchase
     facts = transaction.facts(payment, item.space_id, item.day)
     account = transaction.open(key)
@@ -292,9 +295,9 @@ def _rebook(transaction: Transaction, payment: Payment, paid: Paid, item: Item) 
     if account is None:
         return moved
     months.move_advance(transaction, moved, paid.day)
-    old = transaction.facts(payment, paid.space_id, paid.day)
+    old = transaction.refund_facts(payment, paid)
     credited = account.balance + paid.lot.amount
-    transaction.write(account.key, "refunded", paid.lot, credited, cause="moved", reverses=paid.line, **old)
+    transaction.write(account.key, "refunded", paid.lot, credited, cause="moved", **old)
     new = transaction.facts(payment, item.space_id, item.day)
     debit = replace(paid.lot, amount=-paid.lot.amount)
     transaction.write(account.key, "spent", debit, account.balance, cause="moved", **new)

@@ -79,7 +79,7 @@ def presumed_terms(tables: Tables, user_id: str, now_ms: int) -> PastTerms | Non
     if user_id in past.terms_since or user.role == "admin" or not has_left(tables, user_id):
         return None
     tables.meter.charge(ROW_WORK)
-    terms = _terms(tables, accounts.groups_of(user_id), accounts.own_limits.get(user_id))
+    terms = terms_with(tables, accounts.groups_of(user_id), accounts.own_limits.get(user_id))
     since_cell = user.created_at_ms // CELL_MS
     left_at_ms = (status and status.blocked_at_ms) or now_ms  # The time of a deactivation is unknown.
     until_cell = left_at_ms // CELL_MS
@@ -93,10 +93,11 @@ def terms_of(tables: Tables, user_id: str) -> Terms:
     accounts = tables.accounts
     if accounts.users[user_id].role == "admin" or has_left(tables, user_id):
         return NO_TERMS
-    return _terms(tables, accounts.groups_of(user_id), accounts.own_limits.get(user_id))
+    return terms_with(tables, accounts.groups_of(user_id), accounts.own_limits.get(user_id))
 
 
-def _terms(tables: Tables, group_ids: tuple[str, ...], limits: OwnLimits | None) -> Terms:
+def terms_with(tables: Tables, group_ids: tuple[str, ...], limits: OwnLimits | None) -> Terms:
+    """Return the terms of a member with these groups and limits."""
     policies = limits.policies if limits else ()
     tables.meter.walk(len(group_ids) + 2 * len(policies))
     return Terms(
@@ -113,7 +114,7 @@ def _replaced_terms(tables: Tables, user_id: str) -> Terms:
     if user.role == "admin" or was_deactivated or (status is not None and status.blocked_at_ms):
         return NO_TERMS
     limits = replaced.limits.get(user_id, accounts.own_limits.get(user_id))
-    return _terms(tables, status.groups if status else (), limits)
+    return terms_with(tables, status.groups if status else (), limits)
 
 
 def _record_terms(tables: Tables, user_id: str, cell: int) -> None:

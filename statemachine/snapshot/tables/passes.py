@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
+from deskraft.statemachine.booking.repricing.model import FlatRateReview
 from deskraft.statemachine.snapshot.frames import require
-from deskraft.statemachine.snapshot.personal_data import NOT_PERSONAL, Erasure, PersonalData
+from deskraft.statemachine.snapshot.personal_data import DERIVED, NOT_PERSONAL, Erasure, PersonalData
 from deskraft.statemachine.snapshot.tables.registry import table
 from deskraft.statemachine.store.frozen_view import listed
 from deskraft.statemachine.store.tables import Tables
@@ -67,3 +68,20 @@ def _load_ledger_count(tables: Tables, count: int) -> None:
 def _load_ledger_swept(tables: Tables, number: int) -> None:
     require(0 < number <= tables.passes.count, "ledger sweep position out of range")
     tables.passes.swept = number
+
+
+@table("to_reprice", str, lambda tables, _: listed(tables.bookings.to_reprice), NOT_PERSONAL)
+def _load_mark(tables: Tables, booking_id: str) -> None:
+    require(booking_id in tables.bookings.by_id, "new price for an unknown booking")
+    tables.bookings.mark_for_repricing(tables.bookings.by_id[booking_id])
+
+
+@table(
+    "flat_rate_reviews",
+    FlatRateReview,
+    lambda tables, _: listed(tables.reviews.by_number.values()),
+    PersonalData("a flat rate that has just changed, for some seconds", Erasure.EXPIRES, DERIVED),
+)
+def _load_review(tables: Tables, review: FlatRateReview) -> None:
+    require(review.number >= tables.reviews.next_number, "reviews of flat rates out of order")
+    tables.reviews.put(review)

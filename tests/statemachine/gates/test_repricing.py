@@ -1,0 +1,104 @@
+"""Tests of the new price at a booking's start and in a hand-over, which rules version 12 introduced."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine import budget
+from deskraft.statemachine.accounts.transfers.model import TransferHoldings
+from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.repricing import reviews
+from deskraft.statemachine.booking.series.model import CancelSeries
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
+from deskraft.statemachine.state import restore
+from scripts.tools.model.builders import FREE_CELL
+from tests.statemachine.support.meetings import weekly_meeting
+from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_ok, upgraded
+
+
+def office(version):
+    """Return an office that requires passes, and whose seat A2 is a room."""
+    world = weekly_meeting(version)
+    send_ok(world, CancelSeries("s1", "", ""))
+    assert world.set_rules(SpaceRules("hq", policy=Policy(passes_required=True))).ok
+    return world
+
+
+def set_flat_rate(world, *, on):
+    send_ok(world, SetLimits("ann", (OwnPolicy("hq", Policy()),) if on else (), (0, 0)), "root")
+
+
+def book_under_a_flat_rate(world, meetings=1):
+    set_flat_rate(world, on=True)
+    for number in range(meetings):
+        send_ok(world, world.booking(f"free{number}", "A2", FREE_CELL + 12 * number))
+    world.now_ms += CELL_MS
+
+
+def minutes_charged(world):
+    """Let the meetings begin, and return the minutes that each user has been charged."""
+    world.now_ms = (FREE_CELL + 36) * CELL_MS
+    world.batch()
+    drain(world)
+    assert_valid_and_restorable(world)
+    return {key.user_id: account.spent for key, account in world.state.passes.accounts.items()}
+
+
+@pytest.mark.parametrize(("version", "charged"), [(11, {}), (12, {"ann": 60})])
+def test_booking_after_the_end_of_a_flat_rate_is_charged_from_rules_version_12(version, charged):
+    world = office(version)
+    book_under_a_flat_rate(world)
+    set_flat_rate(world, on=False)
+    assert minutes_charged(world) == charged
+
+
+def test_upgrade_finds_a_flat_rate_that_has_ended():
+    world = office(11)
+    book_under_a_flat_rate(world)
+    set_flat_rate(world, on=False)
+    assert minutes_charged(upgraded(world)) == {"ann": 60}
+
+
+def test_upgrade_finds_a_flat_rate_that_has_begun():
+    world = office(11)
+    send_ok(world, AdjustPasses((Adjustment("grant", AccountKey("ann", "", "room_hour"), Lot(60)),)), "root")
+    send_ok(world, world.booking("paid", "A2", FREE_CELL))
+    set_flat_rate(world, on=True)
+    assert minutes_charged(upgraded(world)) == {"ann": 0}
+
+
+def test_review_that_exceeds_the_work_budget_continues_after_a_restart(monkeypatch):
+    world = office(12)
+    book_under_a_flat_rate(world, meetings=3)
+    monkeypatch.setattr(reviews, "STEP", 1)
+    monkeypatch.setattr(budget, "ENTRY_WORK", 30)
+    set_flat_rate(world, on=False)
+    assert "free0" not in world.state.bookings.to_reprice
+    world.state = restore(world.state.freeze().chunks())
+    assert minutes_charged(world) == {"ann": 180}
+    assert not world.state.reviews.by_number
+
+
+def hand_over(world):
+    send_ok(world, TransferHoldings("ann", "bob", True, ("new1", "new2")), "root")
+
+
+@pytest.mark.parametrize(("version", "charged"), [(11, {}), (12, {"bob": 60})])
+def test_handed_over_meeting_is_priced_for_its_receiver_from_rules_version_12(version, charged):
+    world = office(version)
+    book_under_a_flat_rate(world)
+    hand_over(world)
+    assert minutes_charged(world) == charged
+
+
+@pytest.mark.parametrize(("version", "named"), [(11, "bob"), (12, "ann")])
+def test_refund_names_the_giver_who_paid_from_rules_version_12(version, named):
+    world = office(version)
+    send_ok(world, AdjustPasses((Adjustment("grant", AccountKey("ann", "", "room_hour"), Lot(60)),)), "root")
+    send_ok(world, world.booking("paid", "A2", FREE_CELL))
+    hand_over(world)
+    assert world.cancel("new1", user="bob").ok
+    *_, charge, refund = world.state.passes.ledger.values()
+    assert (charge.user_id, refund.user_id) == ("ann", named)
