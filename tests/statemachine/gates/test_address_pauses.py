@@ -378,12 +378,29 @@ def test_upgrade_of_many_accounts_continues_in_parts_within_the_work_budget():
     assert [addresses.is_paused(state, user_id) for user_id in user_ids] == [True, False] * 200
 
 
-def test_reset_link_of_a_returner_waits_for_the_upgrades_step_and_then_fails():
+def large_office():
+    """Return an office of rules version 10 whose step into version 11 takes several entries."""
     life = Life(10)
     for first in range(0, 3000, 500):
         names = (f"user{number}" for number in range(first, first + 500))
         people = (NewPerson(name, name, name, address=f"{name}@corp.example") for name in names)
         assert life.do(ImportPeople(tuple(people))).ok
+    return life
+
+
+def test_import_waits_for_the_upgrades_step():
+    world = large_office().world
+    password_hash = world.state.accounts.users["root"].password_hash
+    assert world.do(OpenSession("before", "root", password_hash, "", HOUR_MS)).ok
+    ada = ImportPeople((NewPerson("ada", "ada", "ada", address=OLD),))
+    upgraded(world, 11)
+    assert world.do(ada, scope="root", session="before").code == "busy"
+    drain(world)
+    assert world.do(ada, scope="root", session="before").ok
+
+
+def test_reset_link_of_a_returner_waits_for_the_upgrades_step_and_then_fails():
+    life = large_office()
     assert life.lists("ada", OLD).ok
     assert life.reset("ada").ok
     assert life.do(
