@@ -12,7 +12,7 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.imports import stored_places
-from deskraft.api.imports.directory import Directory
+from deskraft.api.imports.directory import Directory, refuse_shared_name
 from deskraft.api.imports.former_places import is_ended_desk
 from deskraft.api.imports.plans import Ledger, Plan, reason_to_skip
 from deskraft.api.imports.reader.errors import shortened
@@ -103,6 +103,7 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
         if seat_id is None:
             raise row.error("seat", "unknown-seat", f"there is no seat {shortened(row.get('seat'))}")
         if user is None:
+            refuse_shared_name(state, row, "login", holder)
             raise row.error(
                 "login", "user-not-found", f"no user has the login or address {shortened(holder)}", holder
             )

@@ -22,7 +22,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.serializers import Status
 from deskraft.api.imports import attendees, stored_places, whole_days
 from deskraft.api.imports.booking_warnings import NAME_FIELDS, check_corrections, check_names
-from deskraft.api.imports.directory import Directory, user_by_address
+from deskraft.api.imports.directory import Directory, refuse_shared_name, user_by_address
 from deskraft.api.imports.former_places import Place
 from deskraft.api.imports.plans import Ledger, Plan
 from deskraft.api.imports.reader.durations import duration_of
@@ -222,6 +222,7 @@ def owner_of(state: State, row: Row, directory: Directory) -> tuple[User | None,
     if login := row.get("login"):
         user = directory.holder(state, row)
         if user is None:
+            refuse_shared_name(state, row, "login", login)
             raise row.error("login", "user-not-found", f"no user has the login {login[:100]}")
         return user, ""
     address = "" if row.get("guest") or meaning("blank", row.get("email")) else row.get("email")
@@ -411,6 +412,8 @@ def _booking(
     place = space.id, seat_id, start_cell, end_cell
     if is_skipped_as_changed(state, row, directory, ledger, place, user):
         return None
+    if user is None and not row.get("guest"):
+        refuse_shared_name(state, row, "who", guest)
     # The `created` cell is used only if the start date has no year.
     if parse(row.get("starts") or row.get("date")):
         ledger.ignore(row, "created")

@@ -7,6 +7,7 @@ from deskraft.api.auth.person_lookup import people_named
 from deskraft.api.core.problems import ApiError
 from deskraft.api.imports.former_places import FormerBookings
 from deskraft.api.imports.reader.columns import ADDRESS
+from deskraft.api.imports.reader.errors import shortened
 from deskraft.api.imports.reader.table import Row
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
@@ -88,6 +89,15 @@ class Directory:
         if len(users) == 1 and (len(text.split()) > 1 or users[0] is user_by_login(state, text)):
             return users[0]
         return user_by_address(state, text) or user_by_login(state, text.partition(" (")[0])
+
+
+def refuse_shared_name(state: State, row: Row, field: str, name: str) -> None:
+    """Raise `LineError` if several members have the name in this field."""
+    namesakes = people_named(state, name)
+    if len(namesakes) > 1:
+        logins = ", ".join(sorted(user.login for user in namesakes)[:5])
+        detail = f"several people are called {shortened(name)}: write one of the logins {logins}"
+        raise row.error(field, "ambiguous-holder", detail, f"{name} ({logins})")
 
 
 def rival_of(state: State, text: str, user: User) -> User | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from datetime import datetime, timedelta
 
+from deskraft.api.auth.person_lookup import people_named
 from deskraft.api.core.local_time import zone_of
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.imports.booking_warnings import NAME_FIELDS, check_corrections, check_names
@@ -63,6 +64,8 @@ def past_booking(
     if stored is not None:
         check_corrections(state, row, directory, ledger, stored, past.note)
     else:
+        if user is None and not row.get("guest") and len(people_named(state, guest)) > 1:
+            ledger.omissions.add("namesake-as-guest", row.line, guest)
         ledger.match_metadata(checked_in="no")
         if past.created_at_ms == start_cell * CELL_MS:
             ledger.ignore(row, "created")

@@ -43,7 +43,7 @@ from deskraft.api.imports.person import Person, StaffOptions, preview_values, wa
 from deskraft.api.imports.person_groups import Groups
 from deskraft.api.imports.plans import ROWS_A_TURN, Ledger
 from deskraft.api.imports.reader.errors import LineError
-from deskraft.api.imports.reader.table import Row
+from deskraft.api.imports.reader.table import STRUCK_OUT, Row
 from deskraft.api.imports.reader.vocabulary import Kind, meaning
 from deskraft.statemachine.accounts.departures.dates import today
 from deskraft.statemachine.accounts.users.model import AccountStatus, User
@@ -82,6 +82,8 @@ class StaffList:
         """Note the logins and accounts that rows claim, so that an earlier row does not take them."""
         await self.index.build()
         async for row in paced(rows, ROWS_A_TURN):
+            if row.role == STRUCK_OUT:
+                continue
             self._logins.reserve(row)
             left: bool | None = True  # An unclear status may mean that the person has left.
             with suppress(LineError):

@@ -15,7 +15,7 @@ from deskraft.api.core.problems import KINDS
 from deskraft.api.imports.directory import rival_of, user_by_address, user_by_login
 from deskraft.api.imports.reader.errors import LineError, shortened
 from deskraft.api.imports.reader.omissions import Omissions
-from deskraft.api.imports.reader.table import Row, Table
+from deskraft.api.imports.reader.table import STRUCK_OUT, Row, Table
 from deskraft.api.imports.reader.vocabulary import key_of, meaning
 from deskraft.api.imports.stored_places import SecondDesks
 from deskraft.statemachine.accounts.users.model import User
@@ -62,7 +62,7 @@ class Ledger:
         for row in rows:
             if row.role in ("heading", "unusual") and row.fault is not None:
                 self.warnings.append(row.fault.view())
-            if row.role in ("total", "heading"):
+            if row.role in ("total", "heading", STRUCK_OUT):
                 self.skip(row, row.role)
                 continue
             with self.catching():

@@ -26,7 +26,7 @@ class RowView(Struct, frozen=True):
         str,
         Meta(
             description="Why the row has no effect: `past`, `total`, `repeated`, `other-space`, `guest`, `system`, `leaver`, `held`, "
-            "`same-name`, `changed-since`, or a booking's status."
+            "`same-name`, `changed-since`, `struck-out`, or a booking's status."
         ),
     ] = ""
     before: Annotated[dict[str, str], Meta(description="The present values of the fields that change.")] = {}

@@ -32,10 +32,11 @@ class Spending:
     def choose_unit(self, user_id: str, group_id: str, candidates: Sequence[Unit]) -> list[Unit]:
         """Return the unit of an amount that names none, or several units if staff must choose.
 
-        The first candidate applies if the holder can spend it, or if nothing charges the holder yet.
+        The first candidate applies if nothing charges the holder yet. So do desk days, if the holder can spend
+        them.
         """
         charged: set[Unit] = set().union(*self._units_of_spenders(AccountKey(user_id, group_id, "day")))
-        if candidates[0] in charged or not charged:
+        if not charged or (candidates[0] == "day" and "day" in charged):
             return [candidates[0]]
         return [unit for unit in candidates if unit in charged] or list(candidates)
 

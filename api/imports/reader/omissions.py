@@ -19,9 +19,10 @@ _DETAILS = {
     "title-ignored": "the lines above the header are not imported",
     "rows-skipped": "rows are skipped ({topic})",
     CHANGED_SINCE: "these rows are skipped, because what they name was cancelled, moved or ended",
-    "hidden-rows": "rows that the sheet hides or strikes out are read like the others",
+    "hidden-rows": "rows that are hidden or partly struck out are read like the others",
     "letters-lost": 'the export has turned letters into "?", so export the list again as UTF-8',
     "login-as-guest": "these logins have no account, so their past bookings are stored as guest bookings",
+    "namesake-as-guest": "several members have each of these names, so their past bookings are a guest's",
     "two-accounts": "this address is one account's login and another's email address, "
     "and the import uses the first of {topic}",
     "whole-day": "rows without times are booked from opening to closing",

@@ -127,6 +127,7 @@ def _of_workbook(book: Workbook | SandboxedWorkbook, what: What, options: Option
         book.sheets,
         count_sheet_rows=partial(book.least_rows, sheet),
         hidden_rows=book.hidden_rows[sheet],
+        struck_rows=book.struck_rows[sheet],
         packing=packing,
     )
     for line, cells in first_records(book, sheet, header.record.line - 1) if header.record.line > 1 else ():

@@ -33,6 +33,7 @@ _EncodedCell = str | tuple[str, bool, str, str, int, bool]
 class _Sheet(Struct):
     rows: list[tuple[int, list[_EncodedCell]]] = []
     hidden_rows: set[int] = set()
+    struck_rows: set[int] = set()
     is_truncated: bool = False
 
 
@@ -73,6 +74,7 @@ class SandboxedWorkbook:
         self._sheets, self._max_rows, self._advice = result.sheets, max_rows, advice
         self.sheets, self.hidden_sheets = list(result.sheets), result.hidden_sheets
         self.hidden_rows = {name: sheet.hidden_rows for name, sheet in result.sheets.items()}
+        self.struck_rows = {name: sheet.struck_rows for name, sheet in result.sheets.items()}
 
     def records(self, name: str) -> Iterator[Record]:
         """Yield the non-empty rows of a sheet."""
@@ -116,6 +118,7 @@ def _read(data: bytes, max_rows: int) -> _Result:
                 break
             sheet.rows.append((line, [_encode(cell) for cell in cells]))
         sheet.hidden_rows = book.hidden_rows[name]
+        sheet.struck_rows = book.struck_rows[name]
     return result
 
 

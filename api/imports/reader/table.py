@@ -35,6 +35,7 @@ from deskraft.api.imports.reader.workbook import Cell
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.wire.problems import ColumnView, LineView, ReadingView
 
+STRUCK_OUT = "struck-out"  # The role of a struck-out row that is to be skipped.
 DATE_FIELDS = (
     "starts",
     "ends",
@@ -54,6 +55,7 @@ _NAME_FIELDS = ("seat", "label", "zone", "floor", "login")
 # A spreadsheet error in these fields does not refuse the row: they hold free text, or a bad cell is only warned of.
 _LENIENT_FIELDS = ("note", "description", "reason", "email", "principal_name")
 _METADATA = ("id", "created_at", "checked_in")  # Columns that our exports write but imports do not store.
+_STRUCK_QUESTION = "struck-rows"
 _MASK = "***"  # Stands for a password.
 _BREAK = re.compile(r"[\t-\r\x85\u2028\u2029]")
 _PADDING = " \xa0\u2007\u2009\u202f\u3000\u200b\u200e\u200f\u202a\u202c\u2060\ufeff\x1a"
@@ -84,10 +86,11 @@ class Options:
 class Row:
     """One table row: its first line number, and its cells keyed by field.
 
-    `role` is empty for plain data, "total" or "heading" for a row that is not data, and "unusual" or "unclear" for a row that
-    may not be data. `fault` is a warning for "heading" and "unusual" rows, and an error otherwise. `metadata` holds the cells
-    that our exports write but imports do not store, keyed by heading. In a table of seats, `ignored` holds the filled cells
-    of all ignored columns, keyed by column index.
+    `role` is empty for plain data, "total", "heading" or STRUCK_OUT for a row that is not data, and "unusual"
+    or "unclear" for a row that may not be data. `fault` is a warning for "heading" and "unusual" rows, and an
+    error otherwise. `metadata` holds the cells that our exports write but imports do not store, keyed by
+    heading. In a table of seats, `ignored` holds the filled cells of all ignored columns, keyed by column
+    index.
     """
 
     line: int
@@ -199,6 +202,7 @@ class Table:
     warnings: list[LineView] = field(default_factory=list)
     omissions: Omissions = field(default_factory=Omissions)
     hidden_rows: set[int] = field(default_factory=set)
+    struck_rows: set[int] = field(default_factory=set)
     packing: LineView | None = None  # The warning about packed rows that could not be split.
 
     def least_rows(self) -> int:
@@ -224,7 +228,7 @@ class Table:
                 raise too_many_rows(line, max_rows, advice)
             self._layout.learn(line, cells)
             self._check_rivals(rivals, cells)
-            if line in self.hidden_rows:
+            if line in self.hidden_rows and line not in self.struck_rows:
                 self.omissions.add("hidden-rows", line, next(filter(None, cells)))
             if self.sheet:
                 cached_records.append((line, tuple(cells)))
@@ -381,13 +385,24 @@ class Table:
         if not self.sheet:
             cells = {name: without_guards(text).strip(_PADDING) for name, text in cells.items()}
         role, remark = self._layout.classify(line, record)
-        if role not in ("total", "heading") and (fault := self._fault(line, record, cells)):
+        is_data = role not in ("total", "heading")
+        if is_data and line in self.struck_rows and self.options.answers.get(_STRUCK_QUESTION) != "data":
+            role, remark = self._struck_out(line, cells)
+        elif is_data and (fault := self._fault(line, record, cells)):
             role = ""
             remark = fault
         metadata = {
             name: record[at] for at, name in self._metadata.items() if at < len(record) and record[at]
         }
         return Row(line, cells, self, role, remark, metadata, self._ignored_cells(record))
+
+    def _struck_out(self, line: int, cells: dict[str, str]) -> tuple[str, LineError | None]:
+        """Return the role of a struck-out row, and its question unless that is answered."""
+        if self.options.answers.get(_STRUCK_QUESTION) == "skip":
+            return STRUCK_OUT, None
+        text = " | ".join(filter(None, cells.values()))
+        detail = f"{shortened(text)!r} is struck out: say whether to skip all such rows"
+        return "unclear", LineError(line, "struck-row", detail, text).asking(_STRUCK_QUESTION, "skip", "data")
 
     def _ignored_cells(self, record: Sequence[str]) -> dict[int, str]:
         if self.what != "seats":

@@ -95,7 +95,8 @@ def open_archive(data: bytes, max_unpacked_bytes: int) -> zipfile.ZipFile:
 class Workbook:
     """An open workbook. Raises `LineError` if the file is damaged or too large. Use it only in a process with a memory limit.
 
-    `hidden_rows` holds each sheet's hidden and struck-through rows, and is filled as the sheet is read.
+    `struck_rows` holds each sheet's rows whose filled cells are all struck out, and `hidden_rows` those that
+    are hidden or begin with a struck-out cell. Both are filled as the sheet is read.
     """
 
     def __init__(self, data: bytes, max_unpacked_bytes: int) -> None:
@@ -115,6 +116,7 @@ class Workbook:
         self._sheets = {sheet.title: sheet for sheet in sheets if sheet.sheet_state == "visible"}
         self.hidden_sheets: list[str] = [sheet.title for sheet in sheets if sheet.sheet_state != "visible"]
         self.hidden_rows: dict[str, set[int]] = {name: set() for name in self._sheets}
+        self.struck_rows: dict[str, set[int]] = {name: set() for name in self._sheets}
 
     @property
     def sheets(self) -> list[str]:
@@ -138,8 +140,9 @@ class Workbook:
                 self._characters_left -= sum(map(len, cells))
                 if min(self._cells_left, self._characters_left) < 0:
                     raise sheet_too_large()
-                if next((cell.font.strike for cell in row if cell.value is not None), False):
-                    self.hidden_rows[name].add(line)
+                strikes = (cell.font.strike for cell, text in zip(row, cells, strict=True) if text.strip())
+                if next(strikes, False):
+                    (self.struck_rows if all(strikes) else self.hidden_rows)[name].add(line)
                 for column in uncalculated.get(line, ()):
                     cells[column] = UNCALCULATED
                 repeated = {column: merge for column, merge in repeated.items() if merge[0] >= line}

@@ -26,10 +26,11 @@ PLAIN_HOURS = [
 ]
 
 
-async def test_plain_hours_stay_room_hours_if_holder_can_spend_them_unless_answered(office):
+async def test_plain_hours_are_a_question_if_holder_can_spend_both_kinds(office):
     for table in PLAIN_HOURS:
-        assert await preview(office, table) == (["room_hour"], []), table
-        assert await preview(office, table, {"plain-unit": "desk_hour"}) == (["desk_hour"], []), table
+        assert await preview(office, table) == ([], ["plain-unit"]), table
+        for unit in ("room_hour", "desk_hour"):
+            assert await preview(office, table, {"plain-unit": unit}) == ([unit], []), table
 
 
 async def test_unnamed_unit_is_the_only_one_that_the_holder_can_spend(office):
