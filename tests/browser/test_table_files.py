@@ -10,6 +10,7 @@ from datetime import date, timedelta
 import openpyxl
 
 from deskraft.api.core.spreadsheet import with_guards
+from tests.api.support.imports import exported_rows, import_table
 from tests.browser.assertions import expect
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 from tests.browser.support.navigation import open_admin_view
@@ -58,6 +59,25 @@ async def test_import_preview_offers_to_separate_seats_with_one_name(node, page)
     await expect(form.locator("tr[data-action=skipped]")).to_contain_text("has the name of an earlier row")
     await form.locator("[name=answer-same-name]").select_option(label="Import as separate seats")
     await expect(form.locator("tr[data-action=added]")).to_contain_text(["1 (East)", "1 (West)"])
+
+
+async def test_import_preview_counts_cancelled_bookings_and_one_answer_imports_them(node, page):
+    table = "seat,starts,ends,login\nA1,2031-03-10 10:00,2031-03-10 12:00,admin\n"
+    await import_table(node, "bookings", table)
+    (stored,) = await exported_rows(node, "what=bookings")
+    assert (await node.post(f"/api/v1/bookings/{stored['id']}/cancel", {}, node.importer)).ok
+    await open_admin_view(page, "tables")
+    form = page.locator(".table-import")
+    await form.locator("[name=what]").select_option("bookings")
+    await form.locator("[name=space]").select_option("hq")
+    await form.locator("[name=file]").set_input_files(
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": table.encode()}
+    )
+    await form.get_by_role("button", name="Check the file").click()
+    await expect(form.locator("[data-count=changed-since]")).to_contain_text("1")
+    await expect(form.locator("tr[data-action=skipped]")).to_contain_text("cancelled, moved or ended")
+    await form.locator("[name=answer-changed-since]").select_option(label="Import them anyway")
+    await expect(form.locator("tr[data-action=added]")).to_contain_text("2031-03-10 10:00")
 
 
 async def test_import_preview_asks_about_ambiguous_rows_and_shows_warnings(node, page):

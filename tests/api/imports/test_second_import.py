@@ -1,9 +1,12 @@
 """A file that was imported before undoes nothing that has happened since."""
 
+import json
 import random
 
 import pytest
 
+from deskraft.client.admin.table_files import ReadOptions
+from deskraft.client.cli.commands.imports.table_reading import with_saved_answers
 from tests.api.support.imports import exported_rows, import_table, questions, run_job
 from tests.api.support.passes import close_day
 from tests.api.support.paths import BOOKINGS, PASSES
@@ -110,6 +113,12 @@ async def test_corrected_amount_asks_nothing_without_a_later_sale(office):
     await office.grant(3)
     await upload(office, "passes", TEN)
     assert (await upload(office, "passes", "login,amount\nalice,8\n"))["changed"] == 1
+
+
+def test_answers_that_undo_changes_are_not_saved(tmp_path):
+    answers = AGAIN | {"sold-passes": "lower", "struck-rows": "skip"}
+    with_saved_answers(ReadOptions(answers=answers), tmp_path / "answers.json")
+    assert json.loads((tmp_path / "answers.json").read_text()) == {"struck-rows": "skip"}
 
 
 async def test_retried_import_of_balances_gets_its_first_answer(office):

@@ -446,9 +446,9 @@ async def test_unblocked_leaver_does_not_share_the_address_of_a_new_hire(node):
     assert node.replica.state.user_by_address(MAX).display_name == "Max Berg"
 
 
-async def test_sync_does_not_block_a_self_registered_account_that_a_list_named(node):
+async def test_sync_does_not_block_a_self_registered_account_that_only_a_sheet_named(node):
     await node.register("walk.in")
-    await import_table(node, "people", "login,name\nwalk.in,Walk In\nida,Ida Falk", sync=True)
+    await import_table(node, "people", "login,name\nwalk.in,Walk In\nida,Ida Falk")
     assert people_counts(await import_table(node, "people", "login\nida", sync=True)) == (0, 0, 0, 1)
 
 
