@@ -37,11 +37,12 @@ from zoneinfo import ZoneInfo
 
 from deskraft.node.archive.columns import BATCH_ROWS, CONTINUES, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
-from deskraft.node.leavers_in_reports import counted_booking, counted_desk
+from deskraft.node.leavers_in_reports import counted_booking
 from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
 from deskraft.node.seat_usage import read_usage, runs_of, sliced
 from deskraft.node.space_past import SpacePast
 from deskraft.node.time_zones import offsets_around, zone_of
+from deskraft.statemachine.accounts.departures.dates import counted_desk
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive.rows import segment_of
 from deskraft.statemachine.archive.sweep import cutoff_cell

@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from msgspec.structs import replace
-
-from deskraft.statemachine.accounts.departures.dates import is_held
+from deskraft.statemachine.accounts.departures.dates import counted_desk, is_held
 from deskraft.statemachine.booking.assignments.days import Period
-from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.cancellation import annulled
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.passes.model import LedgerLine
@@ -49,12 +46,6 @@ def is_advance_held(state: State, line: LedgerLine) -> bool:
     return (
         is_for_desk and user_id in state.departures.holding and state.departures.is_gone_on(user_id, line.day)
     )
-
-
-def counted_desk(state: State, desk: Assignment) -> Assignment:
-    """Return a fixed desk without its dates after the holder's last day. It may then have no date."""
-    last_day = state.departures.last_day_of(desk.user_id)
-    return replace(desk, last_day=last_day) if 0 < last_day < desk.last_day else desk
 
 
 def fixed_cells(state: State, space_id: str, seat_id: str, period: Period) -> int:

@@ -98,6 +98,8 @@ ROUTES = Routes()
 async def assign(context: RequestContext, body: AssignBody) -> web.Response:
     """Staff only. If bookings conflict with the assignment, the error `affected-changed` lists them and includes a token.
     Repeat the request with that token to confirm.
+
+    A leaver's fixed desk can be assigned from the day after the last day. That shortens it, and tells the leaver.
     """
     first = _day_of(body.first, "/from")
     last = NO_END if body.until is None else _day_of(body.until, "/until")
@@ -161,7 +163,8 @@ async def get(context: RequestContext, _: None) -> web.Response:
     assignment = state.assignments.by_id.get(assignment_id)
     if assignment is None or assignment.space_id != space_id or not may_see(state, user, assignment):
         raise ApiError("assignment-not-found")
-    return json_response(assignment_view(state, assignment, context.services.replica.now_ms()), context.index)
+    view = assignment_view(state, assignment, context.services.replica.now_ms(), reader_id=user.id)
+    return json_response(view, context.index)
 
 
 @ROUTES.delete(_ONE, "End a fixed desk now", {204: None}, problems=("forbidden", "assignment-not-found"))
@@ -217,7 +220,7 @@ async def _listed(
 ) -> web.Response:
     now_ms, past = context.services.replica.now_ms(), context.query.get("when") == "past"
     items = [
-        pre_encoded(assignment_view(state, assignment, now_ms))
+        pre_encoded(assignment_view(state, assignment, now_ms, reader_id=user.id))
         async for assignment in paced(list(found), 4)
         if state.assignments.is_over(assignment, now_ms) == past and may_see(state, user, assignment)
     ]
@@ -234,7 +237,9 @@ async def _changed(
 def _view(context: RequestContext, outcome: Outcome) -> AssignmentView:
     assert isinstance(outcome.result, Assignment)
     replica = context.services.replica
-    return assignment_view(replica.state, outcome.result, replica.now_ms())
+    return assignment_view(
+        replica.state, outcome.result, replica.now_ms(), reader_id=context.identity().user_id
+    )
 
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:

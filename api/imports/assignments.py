@@ -130,6 +130,10 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
         if same is None:
             stored_places.check_assignment(state, row, ledger.second_desks, new, today, now_ms)
             _check_bookings(state, row, new, checked_seats, now_ms)
+            of_seat = state.assignments.reaching(space.id, seat_id, now_ms // CELL_MS)
+            if any(days.share_a_day(new, desk, today) for desk in of_seat):
+                detail = f"{row.get('seat')} is a leaver's fixed desk: this shortens it, and tells the leaver"
+                ledger.warn(row, "seat", "desk-succeeded", detail)
         else:
             ledger.second_desks.listed.add(same.id)
             ledger.match_metadata(id=same.id)

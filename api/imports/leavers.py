@@ -8,6 +8,7 @@ asked about.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Iterable
 from datetime import date
 from typing import Literal, NamedTuple
 
@@ -20,7 +21,7 @@ from deskraft.api.imports.reader.vocabulary import key_of, meaning
 
 _NO_DATE_BEFORE = date(1971, 1, 1)  # Other systems write 1900-01-01 or 1970-01-01 for "no date".
 _EMPTY_DATES = ("00000000", "01010001", "00010101")
-# What one cell says. A date is a last day that has not ended.
+# What one cell says. A date is a last day that has not ended, or that an administrator has overruled.
 _Reading = Literal["left", "suspended", "stays"] | date
 _WORDS: dict[str, _Reading] = {
     "left": "left",
@@ -41,7 +42,7 @@ class Standing(NamedTuple):
 
     is_out: bool | None = None  # The person has left or is suspended, so the account is blocked.
     has_ended: bool = False  # The person has left.
-    last_day: int | None = None  # The ordinal of a last day that has not ended; 0 for no such date.
+    last_day: int | None = None  # The ordinal of a date among the readings; 0 for no such date.
 
 
 def outsider_kind(row: Row) -> str:
@@ -62,8 +63,11 @@ def _control_bits(row: Row, name: str) -> int | None:
     return None
 
 
-def standing_of(row: Row, today: date) -> Standing:
-    """Return what the columns and the section's heading say of the person. Raises `LineError`."""
+def standing_of(row: Row, today: date, overruled_day: Callable[[], int]) -> Standing:
+    """Return what the columns and the section's heading say of the person. Raises `LineError`.
+
+    `overruled_day` returns the past date that does not end this person's membership, or 0.
+    """
     names = [name for name in row.table.header.fields | row.cells if field_of(name) in LEAVING_FIELDS]
     if not names:
         return Standing()
@@ -71,7 +75,7 @@ def standing_of(row: Row, today: date) -> Standing:
     doubts = []
     for name in names:
         try:
-            readings.append(_read(row, name, today))
+            readings.append(_read(row, name, today, overruled_day))
         except LineError as doubt:  # Another column may settle the matter.
             doubts.append(doubt)
     if "left" in readings:
@@ -93,7 +97,7 @@ def _may_hold_last_day(row: Row, name: str) -> bool:
     return field_of(name) in ("blocked", "left_on") and not _is_about_access(row, name)
 
 
-def _read(row: Row, name: str, today: date) -> _Reading:
+def _read(row: Row, name: str, today: date, overruled_day: Callable[[], int]) -> _Reading:
     text = row.get(name)
     field = field_of(name)
     is_about_leaving = field in ("blocked", "left_on")
@@ -128,6 +132,8 @@ def _read(row: Row, name: str, today: date) -> _Reading:
                 return "stays"
             if (day := row.when(name)[0] or today) >= today:
                 return day if out == "left" else "stays"
+        if out == "left" and (overruled := overruled_day()) and _may_be(row, name, readings, overruled):
+            return date.fromordinal(overruled)
         # A person who was hired again, or whose contract was extended, keeps the old date.
         is_active = "yes" in (meaning("usable", row.get("status")), meaning("flag", row.get("active")))
         question = f"left-{column}-but-active"
@@ -135,3 +141,11 @@ def _read(row: Row, name: str, today: date) -> _Reading:
             return "stays" if is_active and row.answer(question) == "stays" else out
         detail = "the date is past, but the person is marked as active: have such people left?"
     raise row.error(name, "ambiguous-leaver", detail).asking(question, "left", "stays")
+
+
+def _may_be(row: Row, name: str, readings: Iterable[date], day: int) -> bool:
+    """Return whether a cell has this date: in the file's order of day and month or, if that is unclear, in any."""
+    try:
+        return row.when(name)[0] == date.fromordinal(day)
+    except LineError:
+        return date.fromordinal(day) in readings

@@ -36,7 +36,8 @@ from deskraft.api.imports.identity import (
     id_key,
     identity_of,
 )
-from deskraft.api.imports.leavers import outsider_kind, standing_of
+from deskraft.api.imports.last_days import overruled_day
+from deskraft.api.imports.leavers import Standing, outsider_kind, standing_of
 from deskraft.api.imports.matching import Match, Matcher
 from deskraft.api.imports.new_logins import NewLogins
 from deskraft.api.imports.person import Person, StaffOptions, preview_values, warn
@@ -87,7 +88,7 @@ class StaffList:
             self._logins.reserve(row)
             left: bool | None = True  # An unclear status may mean that the person has left.
             with suppress(LineError):
-                left = standing_of(row, self._today).is_out
+                left = self._standing(row).is_out
             with suppress(LineError):
                 identity = identity_of(row)
                 self._returners.note(self.matcher.reserve(identity, has_left=bool(left)), identity, left)
@@ -114,7 +115,7 @@ class StaffList:
             return
         _warn_of_lost_letters(ledger, row)
         self._check_address_cell(ledger, row, identity)
-        left, has_ended, last_day = standing_of(row, self._today)
+        left, has_ended, last_day = self._standing(row)
 
         match = self.matcher.match(row, identity, has_left=bool(left))
         self._matches[row.line] = match
@@ -137,8 +138,19 @@ class StaffList:
             ledger.skip(row, reason)
             return
 
+        if has_ended and match.user is not None:  # An answer may have matched the row.
+            left, has_ended, last_day = self._standing(row, match.user)
         person = self._person(ledger, groups, row, identity, match.user)
         self._add(ledger, row, replace(person, has_left=left, has_ended=has_ended, last_day=last_day))
+
+    def _standing(self, row: Row, user: User | None = None) -> Standing:
+        """Return what the row says of the user, or else of the account that it is sure to mean. Raises `LineError`."""
+
+        def overruled() -> int:
+            owner = user or self.matcher.certain_match(identity_of(row), has_left=True)
+            return 0 if owner is None else overruled_day(self._state, owner.id)
+
+        return standing_of(row, self._today, overruled)
 
     def _skips_outsider(self, ledger: Ledger, row: Row, identity: Identity) -> bool:
         """Skip an outside guest or a system account, unless it has an active account. Return whether the row is skipped."""

@@ -89,7 +89,7 @@ class Changes:
         listing = listing_of(self._state, user_id)
         if not user.login_key or user.login_key in self._people:
             return None
-        leaving = self._last_days.ending(user_id)
+        leaving = self._last_days.of_missing(user_id)
         before = {}
         if is_blocked(self._state, user_id):
             if leaving is None or not self._must_be_listed(listing):
@@ -105,7 +105,7 @@ class Changes:
         groups = tuple(sorted(set(listing.groups).intersection(self._state.accounts.groups_of(user_id))))
         if not self._is_version_6:
             listing = replace(listing, groups=groups)
-        listing = self._listing(replace(listing, last_day=0))
+        listing = self._listing(self._last_days.listed(user_id, listing, None))
         planned = NewPerson(
             user_id, user.login, user.login_key, groups=groups, blocked=True, listing=listing, leaving=leaving
         )
@@ -249,6 +249,7 @@ class Changes:
         elif person.has_left is False or self._options.sync:
             listing = replace(listing, has_left=False, is_unblocked=False)
             blocked = self._keeps_returner_blocked(ledger, row, person, status)
+            blocked = blocked or self._last_days.has_run_out(person.user_id)
         is_here = person.has_left is False or (self._options.sync and not person.has_left)
         leaving, listed_day = self._last_days.of_row(person, blocked=blocked, is_here=is_here)
         if person.last_day and not self._last_days.are_stored:
@@ -261,7 +262,7 @@ class Changes:
             blocked=blocked,
             display_name="" if person.name == before.display_name else person.name,
             address=address.assigned,
-            listing=self._listing(replace(listing, last_day=listed_day)),
+            listing=self._listing(self._last_days.listed(person.user_id, listing, listed_day)),
             address_from=address.taken_from,
             leaving=leaving,
         )

@@ -14,6 +14,7 @@ from deskraft.api.core.views.assignments import date_text
 from deskraft.api.imports.reader.errors import LineError
 from deskraft.api.imports.reader.table import Row, Table
 from deskraft.statemachine.booking.assignments import days
+from deskraft.statemachine.booking.assignments.admission import promised_part
 from deskraft.statemachine.booking.assignments.model import Assignment, NewAssignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.keys import days_of
@@ -91,7 +92,7 @@ def check_assignment(
     """Check a new fixed desk. Raises `LineError`."""
     store = state.assignments
     for stored in store.reaching(new.space_id, new.seat_id, now_ms // CELL_MS):
-        if days.share_a_day(new, stored, today):
+        if days.share_a_day(new, promised_part(state, stored), today):
             description = _assignment_text(state, stored)
             raise row.error(
                 "seat", "seat-assigned", f"this is already a fixed desk: {description}", description

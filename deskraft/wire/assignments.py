@@ -36,6 +36,13 @@ class AssignmentView(Struct, frozen=True):
     outage: Annotated[OutageView | None, Meta(description="The next outage of the seat on these dates.")] = (
         None
     )
+    ends_with_membership: Annotated[
+        bool,
+        Meta(
+            description="`until` is the holder's last day, and may precede `from`. "
+            "The desk goes on if that day is cleared, unless it has a successor."
+        ),
+    ] = False
 
 
 class AssignmentsView(Struct, frozen=True):

@@ -106,7 +106,7 @@ from deskraft.statemachine.delivery.notifications.model import (
 )
 from deskraft.statemachine.delivery.sinks.model import SinkChanged
 from deskraft.statemachine.event_log import BEGINNING, EventPosition
-from deskraft.statemachine.imports.model import RowsHeld
+from deskraft.statemachine.imports.model import AdministratorDemoted, RowsHeld
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.inventory.model import SeatDeleted, SpaceDeleted
@@ -710,8 +710,12 @@ def _rows_held(event: RowsHeld) -> PublicEvent:
     )
 
 
+def _administrator_demoted(event: AdministratorDemoted) -> PublicEvent:
+    return _user_event("administrator-demoted", event, "admin_id")
+
+
 def _last_day_set(event: LastDaySet) -> PublicEvent:
-    public_event = _user_event("last-day-set", event, "by_user_id")
+    public_event = _user_event("last-day-set", event, "by_user_id", owner=event.is_told)
     public_event.data["last_day"] = date.fromordinal(event.last_day).isoformat() if event.last_day else None
     return public_event
 
@@ -827,6 +831,7 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     RequestsWaiting: _requests_waiting,
     ApplicantsWaiting: _applicants_waiting,
     RowsHeld: _rows_held,
+    AdministratorDemoted: _administrator_demoted,
     LastDaySet: _last_day_set,
     LeaversBlocked: lambda event: _user_event("leavers-blocked", event, "waiting"),
     SinkChanged: _sink_changed,

@@ -103,6 +103,8 @@ def make_members(
         announce_ended_feeds(state, index, now_ms)
     if not origin.keeps_sessions:
         _end_sessions(state, origin.cause)
+    # An unblocking may be among the lost changes, and nobody could unblock while the cluster was down.
+    state.departures.restart_held(max(now_ms, state.now_ms))
     _link_digest(state, cluster_id)
     records = [(origin.act, config.cluster, origin.detail), *origin.notes]
     if (leap := origin.leap) is not None:

@@ -160,5 +160,13 @@ class RowsHeld(Record, frozen=True, tag="rows-held"):
     at_ms: int
 
 
+class AdministratorDemoted(Record, frozen=True, tag="administrator-demoted"):
+    """A staff list unblocked the administrator `admin_id` as a member. Emitted for each other administrator."""
+
+    user_id: str
+    admin_id: str
+    at_ms: int
+
+
 ImportCommand = ImportSeats | ImportBookings | ImportPeople
-ImportEvent = RowsHeld
+ImportEvent = RowsHeld | AdministratorDemoted

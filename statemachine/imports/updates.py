@@ -21,8 +21,9 @@ from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import Listing, User
 from deskraft.statemachine.booking.rooms import invitations
 from deskraft.statemachine.booking.waitlist.rules import serve_again
+from deskraft.statemachine.delivery.notifications.bursts import administrators_to_notify
 from deskraft.statemachine.delivery.notifications.model import NotificationsSet
-from deskraft.statemachine.imports.model import NewPerson
+from deskraft.statemachine.imports.model import AdministratorDemoted, NewPerson
 from deskraft.statemachine.limits import MISSED_INVITATIONS_PER_ROW
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -91,6 +92,9 @@ def update(tables: Tables, context: ApplyContext, actor_id: str, user: User, per
         audit.record(tables, context.index, position, actor_id, "groups-changed", user.id, " ".join(groups))
     if "role" in changes:
         users.change_role(tables, context, actor_id, tables.accounts.users[user.id], "user")
+        if tables.version >= gates.LIST_DEMOTION_ANNOUNCED:
+            for administrator_id in administrators_to_notify(tables, context):
+                context.record(AdministratorDemoted(administrator_id, user.id, context.now_ms))
     if "blocked" in changes:
         cause = Cause.BLOCK
         status = tables.accounts.statuses.get(user.id)

@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import threading
+import time
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
@@ -27,6 +28,8 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.offline import running_cluster
 from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.departures.model import Departure
+from deskraft.statemachine.limits import DESKS_HELD_MS
 from scripts.tools.model.builders import World
 from tests.node.support.data_directories import KEY, SEGMENT_BYTES, directory_with_bookings
 
@@ -67,9 +70,12 @@ def restore(
     evicted: bool = False,
     records: tuple[tuple[str, str, str], ...] = (),
     typed: str = "",
+    departures: tuple[Departure, ...] = (),
 ) -> Result:
     world = World()
     world.booked()
+    for departure in departures:
+        world.state.departures.put(departure)
     for position, member_id in enumerate(removed):
         audit.record(world.state, world.state.index, position, "root", "asked-to-remove-member", member_id)
     for position, record in enumerate(records, start=len(removed)):
@@ -376,3 +382,13 @@ def test_restore_lists_the_folders_that_its_nodes_set_aside() -> None:
     names = Path("members/set-aside").read_text().split()
     assert [name.partition(".")[0] for name in names] == ["n1", "n2", "n3"]
     assert delivered_data.install(Path("members/n1/n1.data"), Path("data/n1")) == Path("data", names[0])
+
+
+def test_restore_restarts_the_seven_days_of_every_leaver():
+    long_ago_ms = time.time_ns() // 1_000_000 - 2 * DESKS_HELD_MS
+    running = Departure("ann", 1, True, "desks-held", due_ms=long_ago_ms)
+    paused = Departure("bob", 1, True, "desks-held", due_ms=0, paused_ms=1)
+    assert restore(members(1, 2, 3), "--yes", departures=(running, paused)).exit_code == 0
+    departures = loaded("data/n1")[1].departures.by_user
+    assert departures["ann"].due_ms >= long_ago_ms + 3 * DESKS_HELD_MS
+    assert (departures["bob"].due_ms, departures["bob"].paused_ms) == (0, DESKS_HELD_MS)

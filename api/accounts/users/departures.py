@@ -39,9 +39,9 @@ ROUTES = Routes()
 async def set_last_day(context: RequestContext, body: LastDayBody) -> web.Response:
     """Nothing can be booked after that day, no plan renews, and no later fixed desk or flat rate is invoiced.
 
-    When the day ends, the account is blocked, unless it is the last administrator's. Seven days later, its
-    desk bookings after the last day are cancelled and refunded, and its fixed desks end. Once the account is
-    blocked for that reason, only unblocking clears the date.
+    The user is told. When the day ends, the account is blocked, unless it is the last administrator's. Seven
+    days later, its desk bookings after the last day are cancelled and refunded, and its fixed desks end. Once
+    the account is blocked for that reason, only unblocking clears the date.
     """
     user_id = path_id(context, "user_id", "user-not-found")
     command = SetLastDay(user_id, _ordinal(body.last_day))

@@ -37,6 +37,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.assignments import assignment_view
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.people import shown_to
 from deskraft.api.core.views.serializers import (
     booking_view,
@@ -174,7 +175,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    profile = profile_view(state, user)
+    profile = profile_view(as_known_to(state, user.id, user.id), user)
     session_views = _sessions(context, state, user)
     notification_settings = notifications_view(state, user.id)
     replica = context.services.replica
@@ -227,7 +228,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         security_log=security_log,
         identities=identities_of(state, user.id),
         assignments=[
-            assignment_view(state, assignment, now_ms, past=True)
+            assignment_view(state, assignment, now_ms, reader_id=user.id, past=True)
             for assignment in state.assignments.of_user(user.id)
         ],
         meetings=meetings,
@@ -236,7 +237,9 @@ async def export(context: RequestContext, _: None) -> web.Response:
         employee_id=listing_of(state, user.id).employee_id,
         staff_list_address=listing_of(state, user.id).address,
         staff_list_name=listing_of(state, user.id).display_name,
-        passes=None if "cursor" in context.query else passes_of(state, user.id, now_ms),
+        passes=None
+        if "cursor" in context.query
+        else passes_of(as_known_to(state, user.id, user.id), user.id, now_ms),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]
     return json_response(view, context.index, extra=extra)

@@ -17,10 +17,10 @@ from msgspec.structs import replace
 from deskraft.api.core.transport.pacing import paced
 from deskraft.node.booking_statistics import Span
 from deskraft.node.delivery.icalendar import label_of
-from deskraft.node.leavers_in_reports import counted_desk
 from deskraft.node.space_past import periods_within
 from deskraft.node.time_zones import offsets_around
 from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.departures.dates import counted_desk
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import day_at, weekdays_between

@@ -88,6 +88,8 @@ def day_view(
     own = list(filter(is_listed, bookings_during(state, user_id, begins - ZONES_APART, ends + ZONES_APART)))
     bookings = [*own, *(meeting for meeting in meetings if meeting.end_cell > now)]
     fixed = next((desk for desk in fixed_desks(state, user_id, day) if desk.end_cell > now), None)
+    if fixed is not None and state.departures.is_gone_on(user_id, day.toordinal()):
+        fixed = None
     if not (bookings or fixed or offers.is_open(day)):
         return None
     bookings.sort(key=lambda booking: (booking.start_cell, booking.id))

@@ -27,6 +27,7 @@ from deskraft.api.core.routing.endpoint import DATE, Parameter, id_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.hidden_zones import HiddenZones
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.people import shown_to
 from deskraft.api.core.views.serializers import is_retired
 from deskraft.statemachine import gates
@@ -93,6 +94,7 @@ async def week(context: RequestContext, _: None) -> web.Response:
     if user_id not in state.accounts.users:
         raise ApiError("user-not-found")
     desks = await recent_desks(replica, user_id)
+    state = as_known_to(state, reader.id, user_id)
     now_ms = replica.now_ms()
     is_own = user_id == reader.id
     space = _space(state, query.get("space_id"), user_id, desks, now_ms, query.get("date"))

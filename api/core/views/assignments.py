@@ -8,9 +8,11 @@ from datetime import date
 from msgspec.structs import replace
 
 from deskraft.api.core.local_time import window_of
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.people import person_view
 from deskraft.api.core.views.serializers import outage_view
 from deskraft.node.seat_usage import range_bits, runs_of
+from deskraft.statemachine.accounts.departures.dates import counted_desk
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import within
@@ -46,14 +48,21 @@ def weekday_bits(names: Iterable[str]) -> int:
 
 
 def assignment_view(
-    state: State, assignment: Assignment, now_ms: int, *, past: bool = False
+    state: State, assignment: Assignment, now_ms: int, *, reader_id: str = "", past: bool = False
 ) -> AssignmentView:
-    """Return the view of a fixed desk assignment. With `past`, include released dates before today."""
+    """Return the view of a fixed desk assignment. With `past`, include released dates before today.
+
+    With a reader, the desk ends on its holder's last day, if that reader may know the day.
+    """
     store, user = state.assignments, state.accounts.users.get(assignment.user_id)
     holder = person_view(user) if user is not None and user.login_key else None
     is_over = store.is_over(assignment, now_ms)
     today = store.today(assignment.space_id, now_ms)
-    ranges = assignment.released if past else () if is_over else within(assignment.released, today, NO_END)
+    stored_last_day = assignment.last_day
+    if reader_id and not is_over:
+        assignment = counted_desk(as_known_to(state, reader_id, assignment.user_id), assignment)
+    coming = () if is_over else within(assignment.released, today, assignment.last_day)
+    ranges = assignment.released if past else coming
     released = [
         ReleasedView(
             date_text(first),
@@ -80,6 +89,7 @@ def assignment_view(
         status="ended" if is_over else "active",
         released=released,
         revision=assignment.revision,
+        ends_with_membership=assignment.last_day < stored_last_day,
     )
 
 

@@ -15,11 +15,13 @@ from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import bookings_of_user
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.hidden_zones import is_hidden
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.serializers import seats_shown
 from deskraft.api.delivery.calendars.fixed_desks import desks_on
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.node.delivery.visits import as_visit
 from deskraft.node.replica import Replica
+from deskraft.statemachine.accounts.departures.dates import counted_desk
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
@@ -109,7 +111,9 @@ async def of_user(replica: Replica, user_id: str, now_ms: int) -> Selection:
     )
     if meetings := list(filter(fits, attended_by(replica.state, user_id))):
         bookings = sorted(bookings + meetings, key=lambda booking: -booking.created_at_ms)
-    desks = await _by_day(state, (), state.assignments.of_user(user_id), now_ms, released=True)
+    known = as_known_to(state, user_id, user_id)
+    fixed = [counted_desk(known, desk) for desk in state.assignments.of_user(user_id)]
+    desks = await _by_day(state, (), fixed, now_ms, released=True)
     return Selection(
         [*reversed(_fair_selection(bookings)), *desks.bookings],
         desks.missing_days,

@@ -23,6 +23,7 @@ from deskraft.api.core.local_time import (
     zone_of,
 )
 from deskraft.api.core.transport.content import Content, ResponseCache
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.serializers import seats_shown
 from deskraft.api.core.views.shortfalls import shortage_view
 from deskraft.statemachine.booking import decision, personal_limits, policies
@@ -67,7 +68,10 @@ def limits_json(
     Return empty bytes if no limit applies when the actor books for the owner. An empty `owner_id` is
     anonymous, and gets the field `new_member`.
     """
-    is_gone = owner_id in state.departures.by_user and state.departures.is_gone_on(owner_id, day.toordinal())
+    is_gone = False
+    if owner_id in state.departures.by_user:
+        state = as_known_to(state, actor_id, owner_id)
+        is_gone = state.departures.is_gone_on(owner_id, day.toordinal())
     if not (state.spaces.rules or state.accounts.own_limits or is_gone):
         return b""
     policy = policies.policy_for(state, owner_id, space.id) or NO_POLICY

@@ -1,4 +1,4 @@
-"""Emails that a staff list causes: the notice of held rows, and the advice that replaces a password reset link."""
+"""Emails that a staff list causes: notices to administrators, and the advice that replaces a password reset link."""
 
 from __future__ import annotations
 
@@ -24,6 +24,9 @@ class _Words(NamedTuple):
     accounts: str
     how_to_answer: str
     open_import: str
+    demoted_subject: str
+    demoted: str
+    open_person: str
     advice_subject: str
     in_doubt: str
     paused: str
@@ -43,6 +46,10 @@ _WORDS: dict[Language, _Words] = {
         how_to_answer="To answer, log in with deskraft login and run the scheduled import's command with --hold in a terminal. "
         "You can also import the file on the page, which does not save answers for later lists. You will not be reminded of these rows.",
         open_import="Open the import",
+        demoted_subject="{name} is back, but is no longer an administrator",
+        demoted="A staff list has unblocked this account. A list never gives back the administrator's role. "
+        "If the person should have it again, give it on their page.",
+        open_person="Open the person's page",
         advice_subject="How to get into your account",
         in_doubt="We cannot send a password reset link here until an administrator confirms whose address this is. "
         "If you have a password, it still works with your login.",
@@ -64,6 +71,10 @@ _WORDS: dict[Language, _Words] = {
         "Можно и загрузить файл на странице, но она не сохраняет ответы для следующих списков. "
         "Напоминаний об этих строках не будет.",
         open_import="Открыть импорт",
+        demoted_subject="{name} снова с нами, но уже не администратор",
+        demoted="Список сотрудников разблокировал этот аккаунт. Роль администратора список не возвращает. "
+        "Если она нужна, назначьте её на странице человека.",
+        open_person="Открыть страницу человека",
         advice_subject="Как войти в аккаунт",
         in_doubt="Мы не можем отправить сюда ссылку для сброса пароля, пока администратор не подтвердит, чей это адрес. "
         "Если у вас есть пароль, с ним по-прежнему можно войти по логину.",
@@ -100,6 +111,16 @@ def _fact(state: State, texts: _Words, row: HeldRow) -> Fact:
     if logins:
         text += " " + texts.accounts.format(logins=", ".join(logins))
     return Fact(texts.line.format(line=row.line), plain(text) or "–")
+
+
+def administrator_demoted(state: State, user_id: str, language: Language) -> MailContent | None:
+    """Build the notice that a returner lacks the role. Return None if the account has it again, or is erased."""
+    texts, user = _WORDS[language], state.accounts.users.get(user_id)
+    if user is None or not user.login_key or user.role == "admin":
+        return None
+    subject = texts.demoted_subject.format(name=plain(user.display_name or user.login))
+    page = Fact(texts.open_person, f"#/admin/people?id={user.id}")
+    return MailContent(language, subject, texts.demoted, page=page)
 
 
 def reset_advice(state: State, user_id: str, advice: Advice) -> MailContent:

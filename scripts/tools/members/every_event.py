@@ -84,7 +84,7 @@ from deskraft.statemachine.delivery.notifications.model import (
     RequestsWaiting,
 )
 from deskraft.statemachine.delivery.sinks.model import SinkChanged
-from deskraft.statemachine.imports.model import RowsHeld
+from deskraft.statemachine.imports.model import AdministratorDemoted, RowsHeld
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.spaces.inventory.model import SeatDeleted, SpaceDeleted
 from deskraft.statemachine.spaces.kiosks.model import KioskAdded, KioskRemoved
@@ -200,6 +200,7 @@ EVERY_EVENT: tuple[Event, ...] = (
     ApplicantsWaiting("bob", 2, AT_MS),
     MakerLeft("bob", "ann", 1, 1, ("sync: HR",), ("backups: Nightly",), AT_MS),
     RowsHeld("bob", 2, AT_MS),
+    AdministratorDemoted("bob", "ann", AT_MS),
     LastDaySet("ann", 739_981, "root", AT_MS),
     LeaversBlocked("bob", 2, AT_MS),
     MailTextSet("hq", "en", "confirmed", "root", AT_MS),

@@ -6,7 +6,11 @@ membership as a whole ends when its last day has ended in all of them.
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.departures.model import Departure, LastDaySet
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.passes.plans import date_at, westernmost_zone
 from deskraft.statemachine.record import CELL_MS
@@ -21,8 +25,14 @@ def today(tables: Tables, context: ApplyContext) -> int:
     return date_at(westernmost_zone(tables, context) or _UTC, context.now_ms)
 
 
-def end_ms(tables: Tables, context: ApplyContext, day: int) -> int:
-    """Return the time at which a date has ended in every space."""
+def block_ms(tables: Tables, context: ApplyContext, day: int, *, by_list: bool) -> int:
+    """Return the time at which a last day blocks the account: when it has ended in every space.
+
+    A list's date blocks a day later, because a contract that is renewed on its last day reaches the list only
+    on the next morning.
+    """
+    if by_list and tables.version >= gates.LISTED_DAY_BLOCKS_LATER:
+        day += 1
     return day_start(westernmost_zone(tables, context) or _UTC, day + 1) * CELL_MS
 
 
@@ -52,39 +62,56 @@ def is_held(tables: Tables, booking: Booking) -> bool:
     return is_desk_after(tables, booking, departures.last_day_of(booking.user_id))
 
 
+def counted_desk(tables: Tables, desk: Assignment) -> Assignment:
+    """Return a fixed desk without its dates after the holder's last day. It may then have no date."""
+    is_cut = tables.departures.is_gone_on(desk.user_id, desk.last_day)
+    return replace(desk, last_day=tables.departures.last_day_of(desk.user_id)) if is_cut else desk
+
+
 def put_coming(
     tables: Tables, context: ApplyContext, actor_id: str, user_id: str, last_day: int, *, by_list: bool
 ) -> int:
     """Store a last day that has caused no block, and return the position of the event."""
-    due_ms = max(end_ms(tables, context, last_day), context.now_ms)
+    due_ms = max(block_ms(tables, context, last_day, by_list=by_list), context.now_ms)
     tables.departures.put(Departure(user_id, last_day, by_list, "coming", due_ms))
-    return context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms))
+    is_told = not by_list and tables.version >= gates.LAST_DAY_TOLD
+    return context.record(LastDaySet(user_id, last_day, actor_id, context.now_ms, is_told))
 
 
-def day_to_restore(tables: Tables, user_id: str, today: int) -> int:
+def day_to_restore(tables: Tables, user_id: str, today: int, *, by_list: bool) -> int:
     """Return the administrator's last day that holds again after a wrong list is undone, or 0.
 
-    Once the desks are freed, a return begins a new membership.
+    Only an administrator clears such a day that has come. Once the desks are freed, a return begins a new
+    membership.
     """
     departure = tables.departures.by_user.get(user_id)
-    if departure is None or departure.stage != "desks-held" or departure.replaced_day < today:
+    if departure is None or departure.stage != "desks-held":
         return 0
-    return departure.replaced_day
+    if tables.version < gates.LIST_KEEPS_LAST_DAYS:
+        return departure.replaced_day if departure.replaced_day >= today else 0
+    return departure.replaced_day if by_list or departure.replaced_day > today else 0
 
 
 def clear(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
     """Delete a user's last day, which stops its timer."""
+    is_told = bool(tables.departures.told_day_of(user_id)) and tables.version >= gates.LAST_DAY_TOLD
     tables.departures.drop(user_id)
-    context.record(LastDaySet(user_id, 0, actor_id, context.now_ms))
+    context.record(LastDaySet(user_id, 0, actor_id, context.now_ms, is_told))
 
 
-def clear_if_reached(tables: Tables, context: ApplyContext, actor_id: str, user_id: str) -> None:
-    """Delete an unblocked user's last day if it is today or past, and restore a day that it replaced."""
+def clear_if_reached(
+    tables: Tables, context: ApplyContext, actor_id: str, user_id: str, *, by_list: bool
+) -> None:
+    """Delete an unblocked user's last day if it is today or past, and restore a day that it replaced.
+
+    A list that only lifts a suspension leaves the last day alone.
+    """
     departure = tables.departures.by_user.get(user_id)
     if departure is None:
         return
     day = today(tables, context)
-    if restored_day := day_to_restore(tables, user_id, day):
+    is_kept = by_list and tables.version >= gates.LIST_KEEPS_LAST_DAYS
+    if restored_day := day_to_restore(tables, user_id, day, by_list=by_list):
         put_coming(tables, context, actor_id, user_id, restored_day, by_list=False)
-    elif departure.has_ended or departure.last_day <= day:
+    elif departure.has_ended or (departure.last_day <= day and not is_kept):
         clear(tables, context, actor_id, user_id)

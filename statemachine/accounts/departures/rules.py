@@ -1,13 +1,13 @@
 """The rules for the end of a membership.
 
 An administrator or a staff list sets a *last day*. Nothing can be booked after it, and no plan renews after
-it. When the day ends, the account is blocked. A list that says that somebody has left blocks at once, and
-makes today the last day.
+it. When the day ends, the account is blocked; after a list's date, a day later. A list that says that
+somebody has left blocks at once, and makes today the last day.
 
 The leaver's desks are held for DESKS_HELD_MS after either block, because an outdated list can name the wrong
-people, and are then freed (`desks.py`). Unblocking clears the last day, and so stops the timer. A later
-day that an administrator had set then holds again. The timer pauses while a row of a staff list about the
-leaver waits for an answer.
+people, and are then freed (`desks.py`). Unblocking clears the last day, which stops the timer, and gives
+back the staff roles. A later day that an administrator had set then holds again. The timer pauses while a row
+of a staff list about the leaver waits for an answer.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.departures import dates, desks
 from deskraft.statemachine.accounts.departures.model import Departure, LastDaySet, Leaving, SetLastDay
@@ -47,15 +48,33 @@ def set_last_day(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if user is None or users.is_erased(user):
         return context.refuse("user-not-found")
     position = len(context.events)
-    if command.last_day == tables.departures.last_day_of(user.id):
-        return Outcome("ok", context.index, position)
     before = tables.departures.by_user.get(user.id)
+    if command.last_day == tables.departures.last_day_of(user.id) and not _can_adopt(tables, context, before):
+        return Outcome("ok", context.index, position)
     if before is not None and before.has_ended:
         return context.refuse("person-blocked")
     if 0 < command.last_day < dates.today(tables, context):
         return context.refuse("past")
     _move(tables, context, actor_id, user.id, command.last_day, by_list=False)
+    if tables.version >= gates.LIST_KEEPS_LAST_DAYS:
+        _note_overruled_day(tables, context, user.id, command.last_day)
     return Outcome("ok", context.index, position)
+
+
+def _can_adopt(tables: Tables, context: ApplyContext, departure: Departure | None) -> bool:
+    """Return whether a list's date becomes an administrator's who sets it again, which tells the member."""
+    if tables.version < gates.LAST_DAY_TOLD or departure is None or departure.has_ended:
+        return False
+    return departure.by_list and departure.last_day >= dates.today(tables, context)
+
+
+def _note_overruled_day(tables: Tables, context: ApplyContext, user_id: str, last_day: int) -> None:
+    """Record whether an administrator's new last day, or 0, prolongs the membership beyond the list's date."""
+    status = tables.accounts.statuses.get(user_id)
+    if status is not None and (listing := status.listing) is not None:
+        listed_day = listing.last_day or listing.overruled_day
+        overruled_day = 0 if 0 < last_day <= listed_day else listed_day
+        users.put_listing(tables, context, user_id, replace(listing, overruled_day=overruled_day))
 
 
 def is_last_day_valid(last_day: int) -> bool:
@@ -101,14 +120,18 @@ def follow_list(tables: Tables, context: ApplyContext, actor_id: str, user_id: s
         return
     today = dates.today(tables, context)
     if not leaving.has_ended:
-        restored_day = dates.day_to_restore(tables, user_id, today)
+        restored_day = dates.day_to_restore(tables, user_id, today, by_list=True)
         _move(tables, context, actor_id, user_id, restored_day or leaving.last_day, by_list=not restored_day)
         return
     departure = tables.departures.by_user.get(user_id)
+    replaced_day = tables.departures.told_day_of(user_id)
+    listed_day = 0 if replaced_day else tables.departures.last_day_of(user_id)
     if departure is None or departure.last_day > today:
         context.record(LastDaySet(user_id, today, actor_id, context.now_ms))
-        replaced_day = 0 if departure is None or departure.by_list else departure.last_day
         departure = Departure(user_id, today, True, "coming", due_ms=0, replaced_day=replaced_day)
+    if tables.version >= gates.LIST_KEEPS_LAST_DAYS:
+        departure = replace(departure, by_list=True, is_missing=leaving.is_missing)
+        departure = replace(departure, replaced_day=replaced_day, listed_day=listed_day)
     _hold_desks(tables, context, departure)
 
 
@@ -132,13 +155,16 @@ def advance(tables: Tables, context: ApplyContext, user_id: str) -> None:
     if departure.has_ended:
         desks.free(tables, context, departure)
         return
-    end_ms = dates.end_ms(tables, context, departure.last_day)
+    block_ms = dates.block_ms(tables, context, departure.last_day, by_list=departure.by_list)
     context.work += DEPARTURE_WORK + len(tables.accounts.administrators) // 4
-    if end_ms > context.now_ms:  # A space farther west was added, or a time zone changed.
-        tables.departures.put(replace(departure, due_ms=end_ms))
+    if block_ms > context.now_ms:  # A space farther west was added, or a time zone changed.
+        tables.departures.put(replace(departure, due_ms=block_ms))
     elif users.is_last_administrator(tables, tables.accounts.users[user_id]):
         tables.departures.put(replace(departure, due_ms=0))
     else:
+        status = tables.accounts.statuses.get(user_id)
+        if tables.version >= gates.LEAVER_REGAINS_STAFF_ROLE and status is not None and not departure.by_list:
+            departure = replace(departure, staff_of=status.staff_of)
         _block(tables, context, departure)
         _hold_desks(tables, context, departure)
 

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from deskraft.statemachine.accounts.departures.model import Departure
+from deskraft.statemachine.limits import DESKS_HELD_MS
 from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.timers import DEPARTURE_DUE, Timers
 
@@ -42,6 +45,32 @@ class DepartureStore:
         """Return the user's last day, or 0 if none is set."""
         departure = self.by_user.get(user_id)
         return 0 if departure is None else departure.last_day
+
+    def told_day_of(self, user_id: str) -> int:
+        """Return the last day that the user may know, or 0."""
+        departure = self.by_user.get(user_id)
+        return 0 if departure is None else departure.told_day
+
+    def suspended_roles(self, user_id: str) -> tuple[str, ...]:
+        """Return the spaces where the user is staff again if unblocked now."""
+        departure = self.by_user.get(user_id)
+        return departure.staff_of if departure is not None and departure.stage == "desks-held" else ()
+
+    def forget_space(self, space_id: str) -> None:
+        """Remove a space from all suspended staff roles."""
+        for user_id in sorted(self.holding):
+            departure = self.by_user[user_id]
+            if space_id in departure.staff_of:
+                remaining = tuple(other_id for other_id in departure.staff_of if other_id != space_id)
+                self.put(replace(departure, staff_of=remaining))
+
+    def restart_held(self, now_ms: int) -> None:
+        """Give every leaver whose desks are held all of DESKS_HELD_MS again. A paused timer stays paused."""
+        for departure in list(self.by_user.values()):
+            if departure.stage == "desks-held" and departure.paused_ms:
+                self.put(replace(departure, paused_ms=DESKS_HELD_MS))
+            elif departure.stage == "desks-held":
+                self.put(replace(departure, due_ms=now_ms + DESKS_HELD_MS))
 
     def is_gone_on(self, user_id: str, day: int) -> bool:
         """Return whether a date is after the user's last day."""

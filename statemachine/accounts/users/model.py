@@ -47,6 +47,7 @@ class Listing(Record, frozen=True):
     - `last_day`: the future leaving date in the list, as an ordinal; 0 if it had none.
     - `is_expected`: no import created the account, but a list with `sync` has named it. So it is blocked when
       missing too.
+    - `overruled_day`: the list's leaving date that an administrator has prolonged or cleared.
     """
 
     employee_id: str = ""
@@ -60,6 +61,7 @@ class Listing(Record, frozen=True):
     is_unblocked: bool = False
     last_day: int = 0
     is_expected: bool = False
+    overruled_day: int = 0
 
 
 class AccountStatus(Record, frozen=True):

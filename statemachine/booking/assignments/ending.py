@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.assignments.days import within
 from deskraft.statemachine.booking.assignments.model import (
     Assignment,
     AssignmentChange,
@@ -52,6 +53,20 @@ def end_now(tables: Tables, context: ApplyContext, assignment: Assignment, actor
         ended = replace(ended, last_day=today)
         store.put(ended)
     return announce(tables, context, "ended", ended, actor_id)
+
+
+def end_on(
+    tables: Tables, context: ApplyContext, assignment: Assignment, last_day: int, actor_id: str
+) -> int:
+    """Move an assignment's last date earlier, and return the event's position. One without a date is deleted."""
+    if assignment.first_day > last_day:
+        tables.assignments.drop(assignment)
+        ended = replace(assignment, until_cell=context.now_ms // CELL_MS, revision=context.revision)
+        return announce(tables, context, "ended", ended, actor_id)
+    released = within(assignment.released, 0, last_day)
+    shortened = replace(assignment, last_day=last_day, released=released, revision=context.revision)
+    tables.assignments.put(shortened)
+    return announce(tables, context, "shortened", shortened, actor_id)
 
 
 def offer_freed(

@@ -133,11 +133,9 @@ def end_assignment(
     elif not before.first_day <= last_day < before.last_day:
         return context.refuse("not-assigned")
     else:
-        released = days.within(before.released, 0, last_day)
-        after = replace(before, last_day=last_day, released=released, revision=context.revision)
-        store.put(after)
+        position = ending.end_on(tables, context, before, last_day, actor_id)
+        after = store.by_id[before.id]
         freed_from = day_start(store.zones[before.space_id].offsets, last_day + 1)
-        position = ending.announce(tables, context, "shortened", after, actor_id)
     audit.record(tables, context.index, position, actor_id, "desk-unassigned", before.user_id, before.id)
     ending.offer_freed(tables, context, before, freed_from)
     serve_again(tables, context, before.user_id)

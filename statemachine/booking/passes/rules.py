@@ -108,9 +108,12 @@ def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         lot.expires_ms,
         own_month=own_month,
     )
+    today = date_at(((0, command.utc_offset),), context.now_ms)
+    is_after_last_day = tables.departures.is_gone_on(command.key.user_id, max(today, command.starts_on))
+    if is_after_last_day and tables.version >= gates.NO_PLAN_AFTER_LAST_DAY:
+        return context.refuse("after-last-day")
     if command.starts_on == plan.renews_on:
         return _start_later(transaction, account, plan, **facts)
-    today = date_at(((0, command.utc_offset),), context.now_ms)
     month = current_month(plan, min(today, lot.expires_on))
     refusal = _credit(transaction, replace(account, plan=plan), month.lot, "granted", **facts)
     if refusal is not None:

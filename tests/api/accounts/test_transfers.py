@@ -163,6 +163,12 @@ async def test_email_that_withdraws_the_old_entry_does_not_call_the_meeting_canc
     inbox = (await office.get("/api/v1/me/inbox", office.bob))["items"]
     assert {item["data"]["notice"] for item in inbox} == {"invited"}
 
+    assert (await node.delete(f"{USERS}/{office.alice_id}", office.admin)).ok
+    node.replica.advance(2 * 86_400)
+    await fire_timers(office)
+    inbox = (await office.get("/api/v1/me/inbox", (await node.tokens("bob"))["access_token"]))["items"]
+    assert {item["data"]["notice"] for item in inbox if "notice" in item["data"]} == {"invited"}
+
 
 def test_receiver_who_was_an_attendee_hears_of_the_own_booking_last():
     world = MeetingOffice()

@@ -8,12 +8,14 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.api.imports import held_rows, matching, people, person_changes
+from deskraft.api.imports.last_days import LastDays
 from deskraft.api.imports.reader import columns, opening
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.password_recovery import advice
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.seeds import seed_of_run
+from tests.api.support.office_stayers import OfficeWithStayers
 from tests.api.support.office_year import SyncedOffice
 
 WEEKS = 52
@@ -57,6 +59,37 @@ async def test_year_with_two_returners_fails_if_no_address_is_paused(node, monke
     monkeypatch.setattr(gates, "ADDRESS_PAUSED", 99)
     with pytest.raises(AssertionError, match=r"a link let|locked out in silence"):
         await SyncedOffice(node, TWO_RETURNERS_SEED, has_ids=has_ids, answers_every=14).run(365)
+
+
+@pytest.mark.system
+async def test_two_months_of_nightly_lists_take_nothing_from_those_who_stay(node):
+    await OfficeWithStayers(node, seed=1).run(60)
+    assert differences(node.replica.state) == []
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(900)
+async def test_year_of_nightly_lists_takes_nothing_from_those_who_stay(node):
+    await OfficeWithStayers(node, seed_of_run()).run(365)
+    assert differences(node.replica.state) == []
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("target", "planted", "complaint"),
+    [
+        ("api.imports.last_days._is_only_missing", lambda *_: False, "lost a booking"),
+        ("api.imports.last_days.LastDays.of_missing", LastDays.ending, "lost a booking"),
+        ("statemachine.gates.LISTED_DAY_BLOCKS_LATER", 99, "before the morning's list"),
+        ("statemachine.gates.LEAVER_REGAINS_STAFF_ROLE", 99, "lost the staff role"),
+    ],
+)
+async def test_model_notices_planted_loss_of_somebody_who_stays(
+    node, monkeypatch, target, planted, complaint
+):
+    monkeypatch.setattr(f"deskraft.{target}", planted)
+    with pytest.raises(AssertionError, match=complaint):
+        await OfficeWithStayers(node, seed=1).run(60)
 
 
 def replaced_address_stays_trusted(patch):

@@ -115,7 +115,10 @@ class SyncedOffice:
                 await self.check_credentials()
                 await self.check_everybody_is_told_how_to_get_in()
                 await self.give_a_role()
-            self.node.replica.advance(days_between * 86_400)
+            await self.end_day(days_between)
+
+    async def end_day(self, days):
+        self.node.replica.advance(days * 86_400)
 
     # --- what happens by day ---
 
@@ -297,7 +300,7 @@ class SyncedOffice:
                 "Employee ID": person.employee_id, "Name": person.name, "Email": person.address,
                 "Department": person.team, "Status": person.status,
             }  # fmt: skip
-            lines.append(",".join(map(cells.get, self.columns)))
+            lines.append(",".join(cells.get(name, "") for name in self.columns))
         return people, lines
 
     async def send(self, text, query="", **answers):
