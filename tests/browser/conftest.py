@@ -4,8 +4,9 @@ All modules share one browser. Each module that uses `cluster` gets its own clus
 arguments for `running_cluster`. Tests that control the clock use `node`, an in-memory node with a frozen clock. `open_page`
 opens each page in an empty browser context, which earlier tests may have used (see `profiles.py`).
 
-An uncaught exception, a console error or a content security policy violation fails the test at teardown. Failed API requests do
-not, because tests provoke them with taken seats and killed nodes. If no Chromium starts, every test here is skipped with the reason.
+An uncaught exception, a console error or a content security policy violation fails the test at teardown, and so does a fault
+that `watch.js` sees. Failed API requests do not, because tests provoke them with taken seats and killed nodes.
+If no Chromium starts, every test here is skipped with the reason.
 """
 
 from __future__ import annotations
@@ -70,6 +71,7 @@ OPTIONS = (
 
 # Devices pick differently among equally good desks. With this seed, a page picks the first.
 FIRST_DESK = "if (location.protocol.startsWith('http')) localStorage['book.seed'] ??= 0"
+WATCH = Path(__file__).with_name("watch.js").read_text(encoding="utf-8")
 
 OpenPage = Callable[..., Awaitable[Page]]
 
@@ -208,7 +210,7 @@ async def open_page(browser: Browser, profiles: Profiles) -> AsyncIterator[OpenP
             )
             context.set_default_timeout(WAIT_MS)
             page = await context.new_page()
-            await page.add_init_script(FIRST_DESK)
+            await page.add_init_script(f"{FIRST_DESK};\n{WATCH}")
 
             def note(text: str) -> None:
                 if not any(each in text for each in errors_allowed):

@@ -111,10 +111,11 @@ async ({ route = "", taps = [], shows = "" }) => {
     return [...range.getClientRects()].filter((rect) => rect.width > SLACK_PX);
   }
 
-  /** Find the words that continue on another line. Keys and addresses in <code> may break anywhere. */
+  /** Find the words that continue on another line. Email addresses, and keys in <code>, may break anywhere. */
   function* brokenWords(texts) {
     for (const text of texts.filter((node) => !node.parentElement.closest("code, pre"))) {
-      for (const { 0: word, index } of text.data.matchAll(/[\p{L}\d]{2,}/gu)) {
+      for (const { 0: word, index } of text.data.matchAll(/\S+@\S+|[\p{L}\d]{2,}/gu)) {
+        if (word.includes("@")) continue;
         const [first, ...rest] = rectsOf(text, index, index + word.length);
         if (rest.some((rect) => rect.top > first.top + first.height / 2))
           yield `the word "${word}" breaks in ${describe(text.parentElement)}`;
@@ -201,7 +202,7 @@ async ({ route = "", taps = [], shows = "" }) => {
   /** Find the labels that touch the drawn border of their button or chip, and are not reported as spilled. */
   function* crampedLabels(texts) {
     for (const text of texts) {
-      const button = text.parentElement.closest("button, .button, .picks label > span");
+      const button = text.parentElement.closest("button, .button, .chip, .picks label > span");
       if (!button || button.closest(MAY_BE_CUT)) continue;
       if ([...spilledLabels([text])].length) continue;
       const { borderLeftColor: colour, borderLeftWidth: width } = styleOf(button);

@@ -14,9 +14,11 @@ import pytest
 
 from tests.api.conftest import Node
 from tests.api.support.accounts import id_of, show_to
+from tests.api.support.delivery import open_mail_sink
 from tests.api.support.passes import PassOffice, change_seats
-from tests.api.support.paths import GROUPS
+from tests.api.support.paths import GROUPS, NOTIFICATIONS
 from tests.api.support.responses import expect_ok
+from tests.api.support.staff_lists import present_code
 
 SCRIPT = Path(__file__).with_name("layout.js").read_text(encoding="utf-8").rstrip(";\n")
 WINDOWS = ((360, 740), (390, 780), (1366, 768))
@@ -84,6 +86,7 @@ async def furnish(node: Node, language: str) -> dict[str, list[Screen]]:
     administrator_id = await id_of(node, await node.user(ADMINISTRATOR))
     assert (await node.post(f"/api/v1/admin/users/{administrator_id}/promote", None, office.admin)).ok
     await _name_things(office, NAMES[language])
+    await _confirm_long_address(office)
     booking_id = await _book(office, NAMES[language]["subject"])
     return _screens(office.day(3), office.day(10), booking_id)
 
@@ -105,6 +108,14 @@ async def _name_things(office: PassOffice, names: dict[str, str]) -> None:
         {"id": f"D{number}", "label": names["desk"].format(number), "x": number, "y": 0} for number in (1, 2)
     ]
     await office.post("/api/v1/admin/spaces/berlin/seat-changes", {"change": plan})
+
+
+async def _confirm_long_address(office: PassOffice) -> None:
+    node, address = office.node, "alexandra.featherstonehaugh@accounting.example.org"
+    await open_mail_sink(node)
+    await expect_ok(await node.put(NOTIFICATIONS, {"address": address, "language": "en"}, office.alice))
+    code = present_code(node, EMPLOYEE, address)
+    await office.post(f"{NOTIFICATIONS}/confirm", {"code": code}, office.alice)
 
 
 async def _book(office: PassOffice, subject: str) -> str:

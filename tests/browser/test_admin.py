@@ -412,7 +412,7 @@ async def test_webhook_is_created_paused_and_removed(
     await dialog(page).locator("[name=url]").fill(f"http://127.0.0.2:{closed_port}/hook")
     await dialog(page).get_by_role("checkbox", name="bookings").check()
     await press_in_dialog(page, "Create")
-    await expect(dialog(page).get_by_role("alert")).to_contain_text("url")
+    await expect(dialog(page).get_by_role("alert")).to_contain_text("this address isn’t public")
     await dialog(page).locator("[name=url]").fill(url)
     await press_in_dialog(page, "Create")
     assert (await dialog(page).locator(".secret").input_value()).startswith("whsec_")

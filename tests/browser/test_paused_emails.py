@@ -17,6 +17,7 @@ from tests.api.support.staff_lists import (
 from tests.browser.assertions import expect
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, until_released
+from tests.browser.support.coworking import LONG_ADDRESS
 
 
 async def press(page, name):
@@ -82,3 +83,32 @@ async def test_invite_all_names_the_skipped_people_and_invites_them_on_one_press
     await press(page, "Yes, invite them")
     await expect(page.locator("[data-newcomers]")).to_contain_text("Their invitations are still valid.")
     assert id_by_login(node, "ida") in invited_ids
+
+
+async def test_saving_an_address_on_a_phone_shows_the_code_field_and_the_confirmed_address_fits(coworking):
+    page = await coworking.screen("carl", "account?part=notifications", language="ru", device="phone")
+    address = LONG_ADDRESS.replace("dina", "carl")
+    await page.locator("[name=address]").fill(address)
+    await press(page, "Сохранить")
+    await expect(page.locator("[name=code]")).to_be_focused()
+    await expect(page.locator("[name=code]")).to_be_in_viewport()
+    await page.locator("[name=code]").fill(present_code(coworking.node, "carl", address))
+    await press(page, "Подтвердить")
+    await expect(page.locator(".messages .chip.good")).to_contain_text(address)
+    await assert_no_sideways_scroll(page)
+
+
+async def test_paused_member_is_led_to_the_address_field_and_after_saving_to_the_code_field(node, open_page):
+    await sync_list(node, staff_row())
+    await accept_invitation(node, "ida")
+    await block_and_unblock_ida(node)
+    page = await open_as_ida(node, open_page)
+    for _ in ("from another screen", "from the same screen"):
+        await page.get_by_role("link", name="Use another address").click()
+        await expect(page.locator("[name=address]")).to_be_focused()
+    await press(page, "Later")
+    await press(page, "Save")
+    await expect(page.locator("[name=code]")).to_be_focused()
+    await page.locator("[name=code]").fill(present_code(node, "ida", IDA))
+    await press(page, "Confirm")
+    await expect(page.locator("#paused-emails")).to_have_count(0)

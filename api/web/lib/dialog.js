@@ -202,10 +202,23 @@ export async function stillWanted(reading) {
 /** Resolve when a dialog has closed. */
 export const whenClosed = (box) => new Promise((done) => box.addEventListener("close", done));
 
-/** Return a form's `submit` listener, which runs `work` while the form's button is busy. */
-export const submitting = (work) => (event) => {
+const requiredIn = (root) => findAll(root, ":required").filter((field) => field.offsetParent);
+
+/** Bring the next step after a submit into view: a refused field, an error, or an empty field that was not there before. */
+function showNextStep(section, namesBefore) {
+  const newField = requiredIn(section).find(({ name, value }) => !value && !namesBefore.includes(name));
+  const step = find(section, "[aria-invalid=true]") ?? find(section, "[role=alert]:not(:empty)") ?? newField;
+  if (step === newField) step?.focus({ preventScroll: true });
+  step?.scrollIntoView({ block: "nearest" });
+}
+
+/** Return a form's `submit` listener, which runs `work` while the form's button is busy, and then shows the next step. */
+export const submitting = (work) => async (event) => {
   event.preventDefault();
-  busy(event.submitter, work);
+  const section = event.target.closest("dialog, .card") ?? event.target; // `work` may replace the form.
+  const names = requiredIn(section).map((field) => field.name);
+  await busy(event.submitter, work);
+  showNextStep(section, names);
 };
 
 /**

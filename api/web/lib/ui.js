@@ -5,6 +5,7 @@ import { Problem } from "./api.js";
 import { byId, el, find, findAll, icon, withTimes } from "./dom.js";
 import { REFUSALS_FOR_FRONT_DESK } from "./facts.js";
 import { knows, translate } from "./i18n.js";
+import { invalidText, markInvalid } from "./invalid_values.js";
 import { shortfallText } from "./pass_amounts.js";
 import { Dismissed, needLogIn } from "./session.js";
 import { durationName, localMoment } from "./time.js";
@@ -108,14 +109,16 @@ addEventListener("hashchange", () => {
 /** Return a localized message for an error. Errors other than Problem get a generic message. */
 export function problemText(problem) {
   if (!(problem instanceof Problem)) return translate("problem.page");
-  return `${problem.subject} ${refusalText(problem.code, problem.body)}`.trimStart();
+  const { code, body } = problem;
+  const namesValues = code === "invalid-body" && body.errors && !hasInvisible(body);
+  return `${problem.subject} ${namesValues ? invalidText(problem) : refusalText(code, body)}`.trimStart();
 }
 
 /** Return the sentence that says how to reach a space's front desk, on a new line, or "" if it has no contact. */
 export const contactText = (space) => (space?.contact ? `\n${translate("ui.contact", space)}` : "");
 
 /** Return whether a problem refuses a text for an invisible character. The API has no code of its own for that. */
-export const hasInvisible = (body) => body?.errors?.some(({ detail }) => detail?.includes("bidirectional"));
+const hasInvisible = (body) => body?.errors?.some(({ detail }) => detail?.includes("bidirectional"));
 
 /**
  * Return a localized message for a problem code and its details, such as those of one refused booking in a series.
@@ -124,8 +127,11 @@ export const hasInvisible = (body) => body?.errors?.some(({ detail }) => detail?
 export function refusalText(code, body) {
   if (hasInvisible(body)) return translate("ui.invisible");
   const key = `problem.${code}`;
-  if (!knows(key)) return body.detail || body.title || translate("problem.page");
-  return reasonText(key, body) + (REFUSALS_FOR_FRONT_DESK.includes(code) ? contactText(body) : "");
+  if (knows(key))
+    return reasonText(key, body) + (REFUSALS_FOR_FRONT_DESK.includes(code) ? contactText(body) : "");
+  if (body.status === 503) return translate("problem.unavailable");
+  if (code) console.error(`no words for "${key}"`); // A proxy's own error page has no code.
+  return translate("problem.page");
 }
 
 function reasonText(key, body) {
@@ -157,6 +163,7 @@ export async function busy(button, work) {
     if (error instanceof Dismissed || error.name === "AbortError") return undefined;
     if (!(error instanceof Problem)) console.error(error);
     toast(problemText(error), { kind: "bad" });
+    markInvalid(error);
     return undefined;
   } finally {
     button?.removeAttribute("aria-busy");

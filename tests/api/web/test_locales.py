@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from deskraft.api.core.problems import KINDS
 from deskraft.api.web_bundle import used_keys
 from tests.api.support.page_files import WEB, Text, load_translations
 
@@ -31,6 +32,18 @@ OWN = ("en", "ru")
 # translation.
 NAME = "language.name"
 
+# The refusals that need no text. The page says of all with the status 503 that the service is unavailable.
+UNSAID_PROBLEMS = {
+    # The page's own requests cannot cause them.
+    *("broken-json", "bad-request", "method-not-allowed", "unsupported-media-type", "expectation-failed"),
+    *("malformed", "key-reused", "not-in-scope", "space-needed", "not-a-webhook"),
+    # The page answers them with another request or a dialog.
+    *("refresh-invalid", "refresh-reused", "factor-needed", "too-many-keys", "affected-changed"),
+    "import-refused",
+    # Only the command line makes these requests.
+    *("not-applied-yet", "forgotten", "segment-not-lost", "would-lose-quorum", "already-born"),
+    *("member-exists", "member-alive", "address-taken", "too-many-members", "too-many-voters"),
+}
 
 _PLACE = re.compile(r"\{(\w+)\}")
 _USED_KEY = re.compile(r'\b(translate|knows|t)\(\s*"([\w.-]+)"')
@@ -84,6 +97,12 @@ def test_every_key_used_by_scripts_has_a_translation() -> None:
             assert (f"admin.{key}" if function == "t" else key) in known, f"{name}: {key}"
             named += 1
     assert named > 300
+
+
+def test_every_refusal_that_the_page_can_show_has_a_text() -> None:
+    known = load_translations("en")
+    codes = {code for code, kind in KINDS.items() if kind.status != 503}
+    assert {code for code in codes if f"problem.{code}" not in known} == UNSAID_PROBLEMS
 
 
 def test_no_translation_key_is_unused() -> None:

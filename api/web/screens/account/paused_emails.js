@@ -1,7 +1,7 @@
 // The notice above every screen that asks for a new code while the user's emails are paused.
 
 import { submitting } from "../../lib/dialog.js";
-import { byId, el, fill } from "../../lib/dom.js";
+import { byId, el, fill, find } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { field } from "../../lib/forms.js";
 import { onLanguage, translate } from "../../lib/i18n.js";
@@ -44,7 +44,8 @@ async function refresh() {
   shown = why;
   refreshOn([...PAUSED, ...CHANGED]);
   const toAccount = el("a", {
-    href: hash("account", { part: "notifications" }),
+    href: hash("account", { part: "notifications", focus: "address" }),
+    on: { click: focusAddress },
     text: translate(address ? "messages.otherAddress" : "messages.title"),
   });
   fill(
@@ -53,6 +54,20 @@ async function refresh() {
     address ? codeForm(address, toAccount) : el("div", { class: "row" }, toAccount, laterButton()),
   );
   byId("main").before(notice);
+}
+
+/** Go to the address field instead of following a link, if the field is on the screen already. */
+function focusAddress(event) {
+  const field = find(document, ".card.messages [name=address]");
+  if (field) event.preventDefault();
+  field?.focus();
+}
+
+/** Show the notice, even if the user has put it away, and go to its field for the code. */
+export async function askForCode() {
+  shown = "";
+  await refresh();
+  find(notice, "[name=code]")?.focus();
 }
 
 /** Build the button that puts the notice away until the page, or its account screen, opens again. */

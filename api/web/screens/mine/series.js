@@ -32,7 +32,7 @@ function dateRow(item, before, spaceId) {
   ]);
   const select =
     options.length > 0 && choice([["", without], ...options], "", { name: "instead", "aria-label": day });
-  const reason =
+  const reason = () =>
     item.code === "seat-taken"
       ? translate("series.taken")
       : refusalText(item.code, {
@@ -46,7 +46,7 @@ function dateRow(item, before, spaceId) {
     el("strong", { text: `${isFree ? "✓" : "×"} ${day}` }),
     el("span", {}, withTimes(name(item))),
     !isFree &&
-      el("small", { text: select ? reason : `${before?.code === item.code ? "" : reason} ${without}.` }),
+      el("small", { text: select ? reason() : `${before?.code === item.code ? "" : reason()} ${without}.` }),
     select,
   );
   const exception = () => {
