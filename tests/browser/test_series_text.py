@@ -1,5 +1,7 @@
 """Browser test of the sentence that says a series as its rule and exceptions."""
 
+import random
+import re
 from datetime import date, timedelta
 
 from tests.browser.owners import set_clock
@@ -36,16 +38,62 @@ CASES = [
         "Каждый месяц 15-го числа, 10:00–10:30, по 15 апреля.",
     ),
     ([on(f"2027-02-0{day}") for day in (1, 2, 3, 4, 5, 8, 9)], "По будням, 10:00–10:30, по 9 февраля."),
+    (
+        [*thursdays([0, 2]), on("2027-02-12")],
+        "4 февраля, 12 февраля и 18 февраля, 10:00–10:30.",
+    ),
+    (
+        [on(f"2027-0{month}-15") for month in (2, 3, 5, 6)],
+        "Каждый месяц 15-го числа, 10:00–10:30, по 15 июня, кроме 15 апреля.",
+    ),
     (thursdays([0, 1]), "4 февраля и 11 февраля, 10:00–10:30."),
 ]
 
 
-async def test_rule_and_exceptions_are_found_from_the_dates(unbundled, open_page):
+MONTHS = ("янв", "фев", "мар", "апр", "мая", "июн", "июл", "авг", "сен", "окт", "ноя", "дек")
+
+
+def edited_series(rng):
+    """Return every day that a random series has had, and its days after up to two moves and some cancellations."""
+    start = date(2027, 1, 4) + timedelta(rng.randrange(28))
+    year = [start + timedelta(days) for days in range(300)]
+    weeks, weekdays = (
+        rng.choice([1, 1, 2, 4]),
+        {start.weekday(), *rng.sample(range(5), rng.choice([0, 0, 1, 4]))},
+    )
+    weekly = [
+        day
+        for day in year
+        if day.weekday() in weekdays and (day.isocalendar().week - start.isocalendar().week) % weeks == 0
+    ]
+    same_weekday = year[::7]
+    monthly = [day for day in same_weekday if (day.day - 1) // 7 == (start.day - 1) // 7]
+    last_in_month = [day for day in same_weekday if (day + timedelta(7)).month != day.month]
+    same_number = [day for day in year if day.day == start.day]
+    days = rng.choice([weekly, weekly, weekly, monthly, last_in_month, same_number])[: rng.randint(3, 14)]
+    had = set(days)
+    for at in rng.sample(range(len(days)), rng.randint(0, 2)):
+        days[at] += timedelta(rng.choice([-3, -2, -1, 1, 2, 3]))
+    return had | set(days), sorted({day for day in days if rng.random() > 0.2} or {days[0]})
+
+
+async def texts_of(unbundled, open_page, lists):
     page = await open_page("about:blank", language="ru")
     await set_clock(page, unbundled)
     await page.goto(str(unbundled.client.make_url("/")))
     await page.locator(".view").wait_for()
-    texts = await page.evaluate(
-        SAY, [sorted(dates, key=lambda item: item["starts_at"]) for dates, _ in CASES]
-    )
-    assert [" ".join(text.split()) for text in texts] == [text for _, text in CASES]
+    texts = await page.evaluate(SAY, [sorted(dates, key=lambda item: item["starts_at"]) for dates in lists])
+    return [" ".join(text.split()) for text in texts]
+
+
+async def test_rule_and_exceptions_are_found_from_the_dates(unbundled, open_page):
+    assert await texts_of(unbundled, open_page, [dates for dates, _ in CASES]) == [text for _, text in CASES]
+
+
+async def test_text_names_only_dates_that_the_series_has_had(unbundled, open_page):
+    series = [edited_series(random.Random(seed)) for seed in range(600)]
+    texts = await texts_of(unbundled, open_page, [list(map(on, days)) for _, days in series])
+    assert sum("кроме" in text for text in texts) > 50
+    for (had, _), text in zip(series, texts, strict=True):
+        named = re.findall(rf"(\d+) ({'|'.join(MONTHS)})", text)
+        assert {date(2027, MONTHS.index(month) + 1, int(day)) for day, month in named} <= had, text

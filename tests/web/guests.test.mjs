@@ -17,6 +17,26 @@ for (const [text, guests] of [
   ["Vera; Boris Wu <boris@example.org>", [["Vera", null], BORIS]],
   ["Pat O'Neil <pat.o'neil@example.org>", [["Pat O'Neil", "pat.o'neil@example.org"]]],
   [" ; ", []],
+  ["Anna Li, anna@example.org", [ANNA]],
+  ["Li, Anna <anna@example.org>", [["Li Anna", ANNA[1]]]],
+  [
+    "Ivan Petrov, Olga Sidorova",
+    [
+      ["Ivan Petrov", null],
+      ["Olga Sidorova", null],
+    ],
+  ],
+  [
+    "Ivan, Olga, Vera",
+    [
+      ["Ivan", null],
+      ["Olga", null],
+      ["Vera", null],
+    ],
+  ],
+  ["Ivan Petrov, Anna Li <anna@example.org>", [["Ivan Petrov", null], ANNA]],
+  ["Oleg oleg@gmail,com", [["Oleg", "oleg@gmail,com"]]],
+  ["anna@example.org Vera boris@example.org", [bare(ANNA), ["Vera", null], bare(BORIS)]],
 ])
   test(`the pasted text ${text} names ${guests.length} guests`, () => {
     assert.deepEqual(
@@ -24,3 +44,29 @@ for (const [text, guests] of [
       guests,
     );
   });
+
+const PEOPLE = [ANNA, ["Том", "tom@example.org"], ["Pat O'Neil", "pat.o'neil@example.org"], BORIS];
+
+/** Yield each list of two to four people, with and without each person's name. */
+function* tables() {
+  for (let count = 2; count <= PEOPLE.length; count += 1)
+    for (let named = 0; named < 2 ** count; named += 1)
+      yield PEOPLE.slice(0, count).map(([name, address], at) => [named & (1 << at) ? name : "", address]);
+}
+
+for (const isNameFirst of [true, false])
+  for (const betweenCells of ["\t", " ", ",", ", "])
+    for (const betweenRows of [" ", "; "])
+      test(`rows keep their pairs: ${JSON.stringify({ isNameFirst, betweenCells, betweenRows })}`, () => {
+        for (const rows of tables()) {
+          // Without tabs or semicolons, nothing shows which cell of a row is empty.
+          if (betweenCells !== "\t" && betweenRows === " " && rows.some(([name]) => !name)) continue;
+          const lines = rows.map((row) => (isNameFirst ? row : row.toReversed()).join(betweenCells));
+          const text = lines.join(betweenRows).trim();
+          assert.deepEqual(
+            guestsOf(text).map(({ name, email }) => [name, email]),
+            rows.map(([name, address]) => [name || address, address]),
+            JSON.stringify(text),
+          );
+        }
+      });
