@@ -59,7 +59,9 @@ def plan_closures(
         if row.get("opens") or row.get("closes"):
             ledger.ignore(row, "hours")
         try:
-            after = storable(rules_with_days(days, space, rules, state.version), state.version)
+            after = storable(
+                rules_with_days(days, space, rules, state.version, is_imported=True), state.version
+            )
         except ApiError as refusal:
             detail = "; ".join(f"{pointer[1:]} {reason}" for pointer, reason in refusal.errors)
             name = refusal.errors[0][0][1:] if refusal.errors else "first"

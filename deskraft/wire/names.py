@@ -103,17 +103,25 @@ class Spellings:
         self._by_key = {_words(name): name for name in names}
 
     @classmethod
-    def of_zones(cls, with_seats: Sequence[str], with_rules: Sequence[str]) -> Spellings:
+    def of_zones(
+        cls, with_seats: Sequence[str], with_rules: Sequence[str], retired: Sequence[str] = ()
+    ) -> Spellings:
         """Return the spellings of a space's zones.
 
-        A name with seats outranks one without, and then a name with rules.
+        A name with seats outranks one without, and then a name with rules. `retired` are the names that
+        retired seats have, which may be older spellings.
         """
         seated = set(with_seats)
-        return cls([*with_rules, *with_seats, *(name for name in with_rules if name in seated)])
+        return cls([*with_rules, *retired, *with_seats, *(name for name in with_rules if name in seated)])
 
     def of(self, typed: str) -> str:
         """Return the existing spelling. A new name is trimmed, and is the existing spelling from then on."""
         return typed if typed in self._exact else self._by_key.setdefault(_words(typed), typed.strip())
+
+    def respell(self, name: str, spelling: str) -> None:
+        """Make `spelling` the existing one, if it differs from `name` only in case or spacing."""
+        if _words(name) == _words(spelling):
+            self._by_key[_words(name)] = spelling
 
 
 def _words(name: str) -> tuple[str, ...]:

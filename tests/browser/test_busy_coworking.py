@@ -75,6 +75,7 @@ async def test_addition_to_all_dates_keeps_each_dates_guests(coworking):
     row = page.locator(f"[data-booking='{ids[0]}']")
     await row_action(row, "attendees")
     await invite(page, "Anna Li <anna@example.org>; Boris Wu <boris@example.org>", "guest")
+    await dialog(page).locator("[name=scope]").select_option("all")
     await submit_dialog(page)
     await expect_no_dialog(page)
     assert [await guests_of(coworking, booking_id) for booking_id in ids] == [

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.api.support.accounts import id_of
+from tests.api.support.paths import HQ
 from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked, called, own_screen
@@ -134,3 +135,31 @@ async def test_saving_after_a_refused_logo_does_not_say_saved(page):
     await page.get_by_role("button", name="Save").click()
     await expect(page.locator(".toast")).to_contain_text("The logo wasn’t changed")
     await expect(page.locator("main .problem").first).not_to_be_empty()
+
+
+async def test_zones_rule_follows_a_colleagues_renaming(node, page, furnished):
+    admin = await node.admin()
+    await open_admin_view(page, "space?id=hq&tab=rules")
+    await page.locator("[data-zone=Board] button").click()
+    await dialog(page).get_by_role("checkbox", name="Execs").uncheck()
+    await dialog(page).get_by_label("Require a pass").check()
+    await submit_dialog(page)
+    await called(node, admin, f"{HQ}/seat-changes", {"change": [{"id": "E1", "zone": "Directors"}]})
+    await page.get_by_role("button", name="Save").click()
+    await submit_dialog(page)
+    await expect(page.locator("[data-zone=Directors]")).to_be_attached()
+    zones = {
+        zone.zone: (zone.groups, zone.passes_required) for zone in node.replica.state.spaces.rules["hq"].zones
+    }
+    assert zones == {"Directors": ((), True), "Lounge": ((), True)}
+
+
+async def test_desk_form_says_saved_only_if_the_stored_desk_differs(node, page, furnished):
+    await called(node, await node.admin(), f"{HQ}/seat-changes", {"change": [{"id": "A1", "zone": "Board"}]})
+    await open_admin_view(page, "space?id=hq&tab=seats")
+    for seat_id, zone, toast in (("E1", "BOARD", "Nothing has changed."), ("L1", "LOUNGE", "Saved.")):
+        await row_action(page.locator(f"[data-seat={seat_id}]"), "edit")
+        await dialog(page).locator("[name=zone]").fill(zone)
+        await submit_dialog(page)
+        await expect(page.locator(".toast").last).to_have_text(toast)
+    assert [zone.zone for zone in node.replica.state.spaces.rules["hq"].zones] == ["Board", "LOUNGE"]

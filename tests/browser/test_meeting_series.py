@@ -1,12 +1,12 @@
 """Browser tests of a weekly meeting: booking it, then moving, editing, declining and cancelling its dates."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.support.accounts import id_of
+from tests.api.support.accounts import id_of, show_to
 from tests.api.support.paths import BOOKINGS, HQ
 from tests.api.support.responses import expect_ok
 from tests.api.support.rooms import RoomOffice
 from tests.browser.assertions import expect
-from tests.browser.owners import MONDAY, own_screen, set_clock
+from tests.browser.owners import MONDAY, called, own_screen, place, set_clock
 from tests.browser.pages import accept_dates, goto_as, row_action, unfold_dates
 from tests.browser.support.dialogs import expect_no_dialog, submit_dialog
 from tests.browser.support.navigation import assert_usable
@@ -91,3 +91,53 @@ async def test_moving_all_dates_of_recurring_meeting_shows_cost_per_date(node, o
     await page.locator("dialog [name=scope]").select_option("all")
     await page.locator("dialog .time-starts label:has([value*='T14:00'])").click()
     await expect(page.locator("dialog [data-cost]")).to_contain_text("each time")
+
+
+async def test_attendees_stores_what_was_asked_and_says_which_dates_changed(coworking):
+    node, carl = coworking.node, await coworking.token("carl")
+    body = place("R2", MONDAY, 10) | {
+        "rrule": "FREQ=WEEKLY;COUNT=3",
+        "attendees": [{"user_id": coworking.bella_id}],
+    }
+    paths = [
+        f"{BOOKINGS}/{item['booking']['id']}"
+        for item in (await called(node, carl, "/api/v1/series", body))["items"]
+    ]
+    await called(node, await coworking.token("bella"), f"{paths[0]}/attendees/decline")
+    nina = {"name": "Nina", "email": "nina@example.org"}
+    await expect_ok(await node.patch(f"{paths[0]}/attendees", {"add_attendees": [nina]}, carl))
+    await show_to(node, await coworking.token("bella"), "everybody")
+    page = await coworking.screen("carl", "mine", device="phone")
+
+    async def save(scope, text=None, kind="guest"):
+        await row_action(page.locator("[data-booking]").first, "attendees")
+        await expect(page.locator("dialog .admin-send [name=scope]")).to_have_value("one")
+        if text:
+            await invite(page, text, kind)
+        await page.locator("dialog [name=scope]").select_option(scope)
+        await submit_dialog(page)
+        await expect_no_dialog(page)
+
+    async def invited():
+        meetings = [await expect_ok(await node.get(path, carl)) for path in paths]
+        return [
+            [each["name"] for each in meeting["attendees"] if each["status"] == "invited"]
+            for meeting in meetings
+        ]
+
+    await save("all")
+    await expect(page.locator(".toast.warn")).to_have_text("Nothing has changed.")
+    await save("one", "bella", "member")
+    await expect(page.locator(".toast.ok")).to_have_text("Meeting saved. Changed: Mon 23 Nov")
+    await save("all", "Nina <nina@example.org>")
+    await expect(page.locator(".toast.ok")).to_have_text("Meeting saved. Changed: Mon 30 Nov; Mon 7 Dec")
+    assert list(map(sorted, await invited())) == [["Nina", "bella"]] * 3
+
+
+async def test_pasted_rows_become_one_guest_each(coworking):
+    await coworking.book("carl", "R2", 10)
+    page = await coworking.screen("carl", "mine")
+    await row_action(page.locator("[data-booking]"), "attendees")
+    await page.evaluate("navigator.clipboard.writeText('anna@example.org Anna\\nVera\\ntom@example.org\\n')")
+    await page.locator("dialog [name=attendee]").press("ControlOrMeta+v")
+    await expect(page.locator("dialog [data-offer=guest]")).to_contain_text("Anna, Vera, tom@example.org")

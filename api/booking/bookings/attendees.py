@@ -60,7 +60,11 @@ class AttendeesBody(Body, frozen=True, omit_defaults=True):
 
 Added = Annotated[
     tuple[AttendeeBody, ...],
-    Meta(max_length=MAX_ATTENDEES, description="The people to invite, unless they are on the list already."),
+    Meta(
+        max_length=MAX_ATTENDEES,
+        description="The people to invite, unless they are on the list already. "
+        "To invite somebody again who has declined, name them in `remove_attendees` too.",
+    ),
 ]
 Removed = Annotated[
     tuple[AttendeeBody, ...],

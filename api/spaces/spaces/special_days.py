@@ -36,8 +36,14 @@ Changes = Mapping[int, SpecialDays | None]
 _first_day = attrgetter("first_day")
 
 
-def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules, version: int) -> SpaceRules:
-    """Return the rules with the body's dates closed, given its hours, or restored to their usual hours."""
+def rules_with_days(
+    body: DaysBody, space: Space, rules: SpaceRules, version: int, *, is_imported: bool = False
+) -> SpaceRules:
+    """Return the rules with the body's dates closed, given its hours, or restored to their usual hours.
+
+    A holiday skips a date with its own hours, unless a request names that date alone. An imported row does not count as
+    such a request, because a table of holidays is written without regard to the space.
+    """
     named, hours = days_named(body), hours_named(body)
     if hours is None:
         restored = named if body.open_closed else _restored_days(rules, named, version)
@@ -53,7 +59,8 @@ def rules_with_days(body: DaysBody, space: Space, rules: SpaceRules, version: in
         row = row if is_marked else replace(stored, reason=body.reason)
         return rules if row == stored else changed(rules, dict.fromkeys(named, row))
     if row.kind == "holiday":
-        days = [day for day in named if not has_own_hours(rules, day)]
+        is_named_alone = len(named) == 1 and not is_imported
+        days = [day for day in named if is_named_alone or not has_own_hours(rules, day)]
     elif hours.closed:
         days = [day for day in named if not _outlasts(row_on(rules, day), row)]
     else:

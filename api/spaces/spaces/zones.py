@@ -27,7 +27,23 @@ from deskraft.wire.problems import ZoneMoveView
 def zone_spellings(state: State, space_id: str) -> Spellings:
     """Return the spellings of a space's zones."""
     ruled = [zone.zone for zone in rules_of(state, space_id).zones]
-    return Spellings.of_zones(list(_zones_by_seat(state, space_id).values()), ruled)
+    zones = _zones_by_seat(state, space_id)
+    active = [zones.pop(seat.id) for seat in state.spaces.by_id[space_id].seats]
+    return Spellings.of_zones(active, ruled, retired=list(zones.values()))
+
+
+def spellings_after(state: State, space_id: str, seats: Sequence[SeatDetails]) -> Spellings:
+    """Return the spellings for a change of seats. A zone takes the one that all its active seats are given."""
+    spellings = zone_spellings(state, space_id)
+    typed = {seat.seat_id: seat.zone.strip() for seat in seats}
+    names_by_zone: dict[str, set[str]] = {}
+    for seat in state.spaces.by_id[space_id].seats:
+        zone = policies.zone_name(state, space_id, seat.id)
+        names_by_zone.setdefault(zone, set()).add(typed.get(seat.id, zone))
+    for zone, (name, *others) in names_by_zone.items():
+        if not others and name != zone:
+            spellings.respell(zone, name)
+    return spellings
 
 
 def with_known_zones(state: State, rules: SpaceRules) -> SpaceRules:

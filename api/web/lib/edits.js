@@ -1,7 +1,9 @@
 // Saves only what the user has edited, where the API can only replace a whole record or list. A form that sent back
 // everything it had loaded would undo what a colleague, or another device, has changed since.
 
+import { translate } from "./i18n.js";
 import { api } from "./requests.js";
+import { toast } from "./ui.js";
 
 const NEVER_TYPED = { isUnknown: true };
 
@@ -25,6 +27,12 @@ export function merged(loaded, edited, stored) {
   const names = Object.keys({ ...loaded, ...edited, ...stored });
   const fields = names.map((name) => [name, merged(loaded[name], edited[name], stored[name])]);
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
+}
+
+/** Say `text` about a save, or that it has changed nothing if the stored record is the same `before` and `after` it. */
+export function announceSave(before, after, text = translate("admin.saved")) {
+  if (textOf(before) === textOf(after)) toast(translate("ui.unchanged"), { kind: "warn" });
+  else toast(text);
 }
 
 /** Read what is stored now. A node without a quorum must not answer, because its copy may be old. */

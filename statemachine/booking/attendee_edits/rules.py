@@ -6,6 +6,8 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -38,8 +40,11 @@ def edit_attendees(
     if isinstance(lists, Outcome):
         return lists
     position = len(context.events)
+    returning = returning_in(tables, command.edit)
     for _, invitations in lists:
-        booking = rooms.replace_list(tables, context, booking, invitations, envelope.scope)
+        booking = rooms.replace_list(
+            tables, context, booking, invitations, envelope.scope, returning=returning
+        )
     return Outcome("ok", context.index, position, booking)
 
 
@@ -53,16 +58,19 @@ def checked_lists(
         return refusal
     lists: Lists = []
     total = 0
+    returning = returning_in(tables, edit)
     for booking in bookings:
         invitations = edited(tables, context, booking, edit)
-        if rooms.all_have_list(tables, (booking,), invitations) and not _has_withheld(tables, booking):
+        if not changes_list(tables, booking, invitations, returning) and not _has_withheld(tables, booking):
             continue
         if len(invitations.invitees) > MAX_ATTENDEES:
             return context.refuse("over-capacity", details=Limit(1 + MAX_ATTENDEES))
         total += len(invitations.invitees)
         if total > MAX_INVITED_AT_ONCE:
             return context.refuse("too-many-meetings")
-        if (refusal := rooms.refusal_of_headcount(tables, context, booking, invitations)) is not None:
+        if (
+            refusal := rooms.refusal_of_headcount(tables, context, booking, invitations, returning)
+        ) is not None:
             return refusal
         lists.append((booking, invitations))
     return lists
@@ -80,6 +88,30 @@ def edited(tables: Tables, context: ApplyContext, booking: Booking, edit: Attend
     }
     people |= {rooms.identity_of(invitee): invitee for invitee in edit.added.invitees}
     return replace(edit.added, invitees=tuple(people.values()))
+
+
+def returning_in(tables: Tables, edit: AttendeeEdit | None) -> set[rooms.Identity]:
+    """Return the people whom the edit both removes and adds. They are invited again, unless they have left."""
+    if edit is None or tables.version < gates.EDIT_INVITES_AGAIN:
+        return set()
+    keys = set(map(rooms.identity_of, edit.removed)) & set(map(rooms.identity_of, edit.added.invitees))
+    return {key for key in keys if not (key[0] and has_left(tables, key[0]))}
+
+
+def changes_list(
+    tables: Tables, booking: Booking, invitations: Invitations, returning: set[rooms.Identity]
+) -> bool:
+    """Return whether the invitees differ from the attendees, or a returning one has declined or has a new name."""
+    if not rooms.all_have_list(tables, (booking,), invitations):
+        return True
+    if not returning:
+        return False
+    listed = rooms.listed_in(tables.meetings.by_booking.get(booking.id))
+    return any(
+        listed[key].status == "declined" or listed[key].name != invitee.name
+        for invitee in invitations.invitees
+        if (key := rooms.identity_of(invitee)) in returning
+    )
 
 
 def _has_withheld(tables: Tables, booking: Booking) -> bool:

@@ -5,6 +5,8 @@ Nobody is notified, because these dates are in no calendar. Applies from rules v
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.attendee_edits import rules as edits
@@ -12,7 +14,7 @@ from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails
 from deskraft.statemachine.booking.rooms import notices, quotas
 from deskraft.statemachine.booking.rooms.invitations import series_date, singly_mailed_series
 from deskraft.statemachine.booking.rooms.model import Attendee, Invitations, Meeting
-from deskraft.statemachine.booking.rooms.rules import all_have_list, identity_of
+from deskraft.statemachine.booking.rooms.rules import Identity, identity_of
 from deskraft.statemachine.booking.series import plans
 from deskraft.statemachine.booking.series.model import ChangeSeries, Series
 from deskraft.statemachine.limits import MAX_ATTENDEES
@@ -25,6 +27,7 @@ INVITEE_WORK = 6
 def apply_change(tables: Tables, context: ApplyContext, series: Series, command: ChangeSeries) -> None:
     """Give the title and attendees of an accepted command to the cancelled dates that it covers."""
     first = tables.bookings.by_id.get(command.from_booking_id)
+    returning = edits.returning_in(tables, command.edit)
     for booking in plans.restorable_dates(tables, context, series):
         if first is not None and booking.start_cell < first.start_cell:
             continue
@@ -34,16 +37,21 @@ def apply_change(tables: Tables, context: ApplyContext, series: Series, command:
             set_attendees(tables, context, booking, command.invitations)
         elif command.edit is not None:
             people = edits.edited(tables, context, booking, command.edit)
-            if not all_have_list(tables, (booking,), people):
-                set_attendees(
-                    tables, context, booking, replace(people, invitees=people.invitees[:MAX_ATTENDEES])
-                )
+            if edits.changes_list(tables, booking, people, returning):
+                people = replace(people, invitees=people.invitees[:MAX_ATTENDEES])
+                set_attendees(tables, context, booking, people, returning)
         if command.subject is not None:
             details = tables.bookings.details.get(booking.id) or BookingDetails(booking.id, "")
             tables.bookings.put_details(replace(details, subject=command.subject))
 
 
-def set_attendees(tables: Tables, context: ApplyContext, booking: Booking, invitations: Invitations) -> None:
+def set_attendees(
+    tables: Tables,
+    context: ApplyContext,
+    booking: Booking,
+    invitations: Invitations,
+    returning: Container[Identity] = (),
+) -> None:
     """Replace the attendees of a series' date without notices. An invitee for whom the limits have no room is left out."""
     before = tables.meetings.by_booking.get(booking.id)
     entries = () if before is None else before.attendees
@@ -57,7 +65,8 @@ def set_attendees(tables: Tables, context: ApplyContext, booking: Booking, invit
     for invitee in invitations.invitees:
         attendee = listed.pop(identity_of(invitee), None)
         if attendee is not None:
-            attendees.append(replace(attendee, name=invitee.name))
+            status = "invited" if identity_of(invitee) in returning else attendee.status
+            attendees.append(replace(attendee, name=invitee.name, status=status))
         elif has_room and quotas.can_list_member(tables, booking.user_id, invitee.user_id, 1):
             number += 1
             date = member_date if invitee.user_id else guest_date

@@ -131,6 +131,12 @@ async def test_later_holiday_closes_its_day_unless_that_single_day_has_its_own_h
     assert await closed_days(node) == [24, 25, 26]
 
 
+async def test_holiday_that_is_named_alone_closes_a_day_with_its_own_hours(node):
+    await set_days(node, 26, **SHORT)
+    assert (await set_days(node, 26, holiday=True))["days"]["stay_open"] == []
+    assert await closed_days(node) == [26]
+
+
 async def test_preview_names_the_days_that_a_range_makes_longer(node):
     await set_week(node, sat={"opens": "11:00", "closes": "13:00"})
     body = {"first": "2026-12-14", "last": "2026-12-20"} | SHORT

@@ -124,6 +124,30 @@ async def test_typed_zone_names_get_the_existing_spelling(node):
     await expect_problem(await node.patch(HQ, {"zone_rules": twice}, admin), 422, "invalid-body")
 
 
+@pytest.mark.parametrize("version", [10, 12])
+async def test_only_a_whole_zone_changes_its_case_and_its_rules_follow(node, version):
+    node.replica.state.version = version
+    admin = await arrange(node, {"A1": "Acme suite", "A2": "Acme suite"}, {"Acme suite": RESERVED})
+    await expect_ok(await node.post(CHANGES, moves(A1="ACME Suite"), admin))
+    await expect_ok(await node.patch(f"{HQ}/seats/A2", {"zone": "ACME Suite"}, admin))
+    await import_table(node, "seats", "Desk,Zone\nA1,ACME Suite\nA2,ACME Suite")
+    assert stored(node) == {"Acme suite": ("acme",)}
+    body = moves(A1="ACME Suite", A2="ACME Suite") | {"add": [{"id": "N1", "zone": "acme SUITE"}]}
+    await expect_ok(await node.post(CHANGES, body, admin))
+    assert stored(node) == {"ACME Suite": ("acme",)}
+    zones = {node.replica.state.spaces.details_of("hq", seat_id).zone for seat_id in ("A1", "A2", "N1")}
+    assert zones == {"ACME Suite"}
+
+
+async def test_retired_seat_neither_prevents_a_change_of_case_nor_gives_new_seats_its_spelling(node):
+    admin = await arrange(node, {"A1": "Loft", "A2": "Loft"}, {"Loft": RESERVED})
+    await expect_ok(await node.patch(f"{HQ}/seats/A2", {"retired": True}, admin))
+    await expect_ok(await node.patch(f"{HQ}/seats/A1", {"zone": "LOFT"}, admin))
+    await expect_ok(await node.post(f"{HQ}/seats", {"id": "N1", "zone": "loft"}, admin), 201)
+    assert [node.replica.state.spaces.details_of("hq", seat).zone for seat in ("A1", "N1")] == ["LOFT"] * 2
+    assert stored(node)["LOFT"] == ("acme",)
+
+
 async def test_typed_name_means_the_zone_with_seats_and_not_an_older_rule_without_any(node):
     admin = await arrange(node, {"A1": "Hall"}, {"loft": RESERVED})
     state = node.replica.state

@@ -1,6 +1,6 @@
 // The zone and group sections of the Rules form. Their dialogs edit a draft, which is stored when the form is saved.
 
-import { rowButton } from "../../lib/components.js";
+import { rowButton, ValidationError } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
 import { merged } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
@@ -25,16 +25,19 @@ import { numberSetting, switchSetting, UNITS } from "./sentences.js";
 /**
  * Build a list of rows, each with an Edit button that changes a draft value. `rows` is [{key, name}]. `stored()`
  * returns a Map of the last loaded values by key. `edit(row, value)` resolves with the new value, null to remove it, or
- * undefined to cancel.
+ * undefined to cancel. `storedKey(key)` is a row's key in `stored()`, if another administrator can rename it.
  *
  * `read()` returns `stored()` overlaid with the draft. This preserves another administrator's changes to other fields,
  * and the order, which sets the priority for a user in two groups. `refresh()` updates the rows' descriptions.
  */
-function draftList({ kind, rows, stored, describe, edit }) {
+function draftList({ kind, rows, stored, describe, edit, storedKey = (key) => key }) {
   const draft = new Map();
   const loaded = new Map(); // the stored value from which each draft began
   const edited = () =>
-    [...draft].map(([key, value]) => [key, merged(loaded.get(key), value, stored().get(key))]);
+    [...draft].map(([key, value]) => [
+      storedKey(key),
+      merged(loaded.get(key), value, stored().get(storedKey(key))),
+    ]);
   const read = () =>
     new Map([...new Map([...stored(), .../** @type {any[]} */ (edited())])].filter(([, value]) => value));
   // A hidden input mirrors the draft, so that the form detects unsaved changes.
@@ -42,14 +45,14 @@ function draftList({ kind, rows, stored, describe, edit }) {
   const texts = new Map(rows.map(({ key }) => [key, el("span")]));
   const refresh = () => {
     const values = read();
-    for (const [key, text] of texts) fill(text, describe(values.get(key), key));
+    for (const [key, text] of texts) fill(text, describe(values.get(storedKey(key)), key));
   };
   refresh();
   const items = rows.map((row) => {
     const open = async () => {
-      const value = await edit(row, read().get(row.key));
+      const value = await edit(row, read().get(storedKey(row.key)));
       if (value === undefined) return;
-      loaded.set(row.key, stored().get(row.key));
+      loaded.set(row.key, stored().get(storedKey(row.key)));
       draft.set(row.key, value);
       refresh();
       noted.value = JSON.stringify([...read()]);
@@ -109,16 +112,29 @@ async function promptForZone(zone, known, groups) {
 }
 
 /**
+ * Return what a zone of the space `before` is called in the space `now`. Return null if its desks have scattered, or
+ * have joined a zone that was there already.
+ */
+function nameNow(zone, before, now) {
+  const ids = new Set(before.seats.filter((seat) => seat.zone === zone).map((seat) => seat.id));
+  if (!ids.size || now.zones.includes(zone)) return zone;
+  const [name, ...others] = new Set(now.seats.filter((seat) => ids.has(seat.id)).map((seat) => seat.zone));
+  return name && !others.length && !before.zones.includes(name) ? name : null;
+}
+
+/**
  * Build the section for per-zone booking rules. `read()` returns `zone_rules`. `onPasses` is called when a zone is
  * changed to require passes.
  */
 export function zoneRules(held, groups, onPasses) {
   const stored = () => new Map(held.space.zone_rules.map((each) => [each.zone, each]));
   const names = [...new Set([...held.space.zones, ...stored().keys()])].sort();
+  const loadedSpace = held.space;
   const { nodes, read } = draftList({
     kind: "zone",
     rows: names.map((name) => ({ key: name, name })),
     stored,
+    storedKey: (zone) => nameNow(zone, loadedSpace, held.space),
     describe: (rule) => whoseText(rule),
     async edit({ name }, before) {
       const rule = await promptForZone(name, before, groups);
@@ -130,7 +146,10 @@ export function zoneRules(held, groups, onPasses) {
   return {
     node: folded(t("zones"), [hint, nodes], stored().size > 0),
     read: () =>
-      [...read().values()].map((each) => filled({ ...each, groups: each.groups.map((group) => group.id) })),
+      [...read()].map(([zone, rule]) => {
+        if (zone === null) throw new ValidationError(t("zoneGone", rule));
+        return filled({ ...rule, zone, groups: rule.groups.map((group) => group.id) });
+      }),
   };
 }
 

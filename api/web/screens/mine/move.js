@@ -70,7 +70,7 @@ export function openMove(booking, done, series = null) {
   });
   form.warnings = el("div", { class: "move-warnings", role: "status" });
   form.time = new TimeChoice(setHours, { counts: roomOf(booking) ? "rooms" : "desks" });
-  form.scope = series ? scopeField(series, "one") : null;
+  form.scope = series ? scopeField(series) : null;
   form.scope?.node.addEventListener("change", () => loadDay(form));
   form.choices = el("div", { class: "choices" }, placeholder(2));
   const onUnaffordable = () => {

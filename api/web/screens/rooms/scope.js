@@ -14,9 +14,9 @@ export const scopesOf = ({ earlier, later, isDesk = false }) => [
   ...(isDesk ? [] : [["all", translate("rooms.allDates", { count: earlier + later + 1 })]]),
 ];
 
-/** Build the dropdown that selects which dates of a series to change. */
-export function scopeField(series, chosen) {
-  const select = choice(scopesOf(series), chosen, { name: "scope" });
+/** Build the dropdown that selects which dates of a series to change. It starts on the date that the user has opened. */
+export function scopeField(series) {
+  const select = choice(scopesOf(series), "one", { name: "scope" });
   return { node: field(translate("rooms.scope"), select), read: () => select.value };
 }
 

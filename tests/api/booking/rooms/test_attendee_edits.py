@@ -83,6 +83,32 @@ async def test_edit_of_one_booking_keeps_the_others_and_their_answers(room_offic
     )
 
 
+async def test_removing_and_adding_invites_again_as_far_as_the_room_allows(room_office):
+    path, node = await book_meeting(room_office, "B1"), room_office.node
+    bob = {"user_id": room_office.bob_id}
+    again = {"add_attendees": [bob], "remove_attendees": [bob]}
+
+    async def edit(body):
+        return await node.patch(f"{path}/attendees", body, room_office.alice)
+
+    await expect_ok(await node.post(f"{path}/attendees/decline", None, room_office.bob))
+    assert (await expect_ok(await edit({"add_attendees": [bob]})))["attendees"][0]["status"] == "declined"
+    capacity = node.replica.state.spaces.details_of("hq", "B1").capacity
+    others = [{"name": f"Guest {number}"} for number in range(capacity - 2)]
+    await expect_ok(await edit({"add_attendees": others}))
+    await expect_problem(await edit(again), 422, "over-capacity")
+    await expect_ok(await edit({"remove_attendees": others}))
+    assert (await expect_ok(await edit(again)))["attendees"][0]["status"] == "invited"
+
+
+async def test_removing_and_adding_a_guest_renames_them_on_every_date_and_cancels_nothing(room_office, mails):
+    weekly = await Weekly().open(room_office)
+    await mails()
+    await expect_ok(await weekly.edit(add_attendees=[VERA | {"name": "Veronica"}], remove_attendees=[VERA]))
+    assert await weekly.names() == ["Veronica", "Veronica", "Victor Veronica", "Veronica"]
+    assert not [mail for mail in (await mails()).values() if mail.calendar["METHOD"] == "CANCEL"]
+
+
 @pytest.mark.parametrize(
     ("body", "field"),
     [
