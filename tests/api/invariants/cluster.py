@@ -13,6 +13,7 @@ from unittest.mock import patch
 
 from deskraft.api.auth.tokens import AccessTokens
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.time_zones import note_zones
 from deskraft.node.replica import NotYetError
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.booking.bookings.history import is_checked_in
@@ -31,7 +32,7 @@ MAX_DEFERRED_ENTRIES = 100
 
 class Answer(NamedTuple):
     status: int
-    body: dict
+    body: dict | str
 
     @property
     def ok(self):
@@ -79,6 +80,10 @@ class Cluster:
     def register(self, login):
         self.ids[login] = self._run(self._node.register(login))
 
+    def note_time_zones(self):
+        """Store the offsets of the spaces' time zones, as a running node does."""
+        self._run(note_zones(self.replica))
+
     def drop_session(self, login):
         self._sessions.pop(login, None)
 
@@ -100,6 +105,8 @@ class Cluster:
         ) as response:
             text = await response.read()
         assert response.status < 500 and response.status not in (400, 401, 429), text
+        if response.content_type.startswith("text/"):
+            return Answer(response.status, text.decode())
         return Answer(response.status, json.loads(text) if text else {})
 
     async def _token(self, login):
