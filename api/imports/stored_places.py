@@ -11,6 +11,7 @@ from datetime import datetime
 
 from deskraft.api.core.local_time import zone_of
 from deskraft.api.core.views.assignments import date_text
+from deskraft.api.core.views.seat_holders import with_pending_changes
 from deskraft.api.imports.reader.errors import LineError
 from deskraft.api.imports.reader.table import Row, Table
 from deskraft.statemachine.booking.assignments import days
@@ -74,14 +75,17 @@ def check_booking(
         raise row.error("", "booking-not-moved", detail, description)
     by_day = state.bookings.live_by_seat.get(seat_name(space_id, seat_id), {})
     start_days = days_of(start_cell - MAX_BOOKING_CELLS, end_cell)
-    of_seat = [booking_id for day in start_days for booking_id in by_day.get(day, ())]
-    for booking in _overlapping(state, of_seat, start_cell, end_cell):
+    by_id = state.bookings.by_id
+    of_seat = [by_id[booking_id] for day in start_days for booking_id in by_day.get(day, ())]
+    for booking in _overlapping(
+        with_pending_changes(state, space_id, seat_id, of_seat), start_cell, end_cell
+    ):
         raise taken_error(state, row, booking)
     if not user_id or state.spaces.is_room(space_id, seat_id):
         return
     utc_days = days_of(start_cell, end_cell)
-    of_user = [booking_id for day in utc_days for booking_id in state.bookings.live_on(user_id, day)]
-    for booking in _overlapping(state, of_user, start_cell, end_cell):
+    of_user = [by_id[booking_id] for day in utc_days for booking_id in state.bookings.live_on(user_id, day)]
+    for booking in _overlapping(of_user, start_cell, end_cell):
         if not state.spaces.is_room(booking.space_id, booking.seat_id):
             found.add(row, booking.id, _booking_text(state, booking))
 
@@ -119,11 +123,10 @@ def _is_live_elsewhere(booking: Booking, place: tuple[str, str, int, int], now_m
     return (booking.space_id, booking.seat_id, booking.start_cell, booking.end_cell) != place
 
 
-def _overlapping(state: State, booking_ids: list[str], start_cell: int, end_cell: int) -> Iterator[Booking]:
-    for booking_id in booking_ids:
-        booking = state.bookings.by_id[booking_id]
-        if booking.start_cell < end_cell and start_cell < booking.end_cell:
-            yield booking
+def _overlapping(bookings: list[Booking], start_cell: int, end_cell: int) -> Iterator[Booking]:
+    return (
+        booking for booking in bookings if booking.start_cell < end_cell and start_cell < booking.end_cell
+    )
 
 
 def _booking_text(state: State, booking: Booking) -> str:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 NAMES_KEPT = 16_384
 SPACES = "spaces"
+WAITS_ELSEWHERE = "waits-elsewhere"  # A booking has ended a waitlist entry of another space.
 
 
 class LastChanges:

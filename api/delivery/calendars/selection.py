@@ -11,21 +11,25 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import bookings_of_user
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.hidden_zones import is_hidden
 from deskraft.api.core.views.last_days import as_known_to
+from deskraft.api.core.views.seat_holders import with_pending_changes
 from deskraft.api.core.views.serializers import seats_shown
 from deskraft.api.delivery.calendars.fixed_desks import desks_on
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.node.delivery.visits import as_visit
 from deskraft.node.replica import Replica
 from deskraft.statemachine.accounts.departures.dates import counted_desk
+from deskraft.statemachine.booking.approval.held_places import approved_booking, approved_place
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
-from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.spaces.model import seat_name
 from deskraft.statemachine.state import State
@@ -57,7 +61,7 @@ class Selection(NamedTuple):
 
 
 async def of_place(state: State, feed: CalendarFeed, now_ms: int) -> Selection:
-    """Select the feed of a space or seat, ordered by day and seat."""
+    """Select the feed of a space or seat."""
     space = state.spaces.by_id[feed.space_id]
     if not feed.seat_id:
         seat_ids = [seat.id for seat in seats_shown(state, space, feed.user_id)]
@@ -74,7 +78,26 @@ async def of_place(state: State, feed: CalendarFeed, now_ms: int) -> Selection:
         async for booking in paced(selection.bookings)
         if booking.status in LIVE and booking.space_id == space.id and booking.seat_id in shown
     ]
+    if state.requests.approved_by_seat:
+        last_day = (selection.missing_days or [now_ms // DAY_MS + DAYS_AHEAD + 1])[0] - 1
+        still_here = await _with_pending_changes(state, space.id, seat_ids, still_here, last_day)
     return selection._replace(bookings=still_here)
+
+
+async def _with_pending_changes(
+    state: State, space_id: str, seat_ids: list[str], bookings: list[Booking], last_day: int
+) -> list[Booking]:
+    """Add the approved places of pending changes. These keep the booking's id, so a request gets another."""
+    by_seat: dict[str, list[Booking]] = {seat_id: [] for seat_id in seat_ids}
+    async for booking in paced(bookings):
+        by_seat[booking.seat_id].append(booking)
+    held: list[Booking] = []
+    async for seat_id, live in paced(by_seat.items(), weight=lambda item: len(item[1]) + 1):
+        for part in with_pending_changes(state, space_id, seat_id, live):
+            if part.start_cell // CELLS_PER_DAY <= last_day:
+                is_added = part.status == "requested" and approved_place(state, part) is not None
+                held.append(replace(part, id=f"{part.id}-{part.start_cell}") if is_added else part)
+    return held
 
 
 async def _by_day(
@@ -111,6 +134,8 @@ async def of_user(replica: Replica, user_id: str, now_ms: int) -> Selection:
     )
     if meetings := list(filter(fits, attended_by(replica.state, user_id))):
         bookings = sorted(bookings + meetings, key=lambda booking: -booking.created_at_ms)
+    # A booking is one event of the user's calendar, which moves only once staff have approved the change.
+    bookings = [approved_booking(state, booking) or booking for booking in bookings]
     known = as_known_to(state, user_id, user_id)
     fixed = [counted_desk(known, desk) for desk in state.assignments.of_user(user_id)]
     desks = await _by_day(state, (), fixed, now_ms, released=True)

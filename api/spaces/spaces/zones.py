@@ -14,6 +14,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.views.seat_holders import with_pending_changes
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_ZONES
@@ -153,7 +154,8 @@ def outsiders_bookings(state: State, after: SpaceRules, seats: Sequence[SeatDeta
         old_groups, groups = old.get(zones[seat_id]), new.get(moved.get(seat_id, zones[seat_id]))
         if not groups or (old_groups and old_groups <= groups):
             return
-        for booking in live_bookings_of_seat(state, space_id, seat_id, state.now_ms):
+        live = live_bookings_of_seat(state, space_id, seat_id, state.now_ms)
+        for booking in with_pending_changes(state, space_id, seat_id, live):
             user_id = booking.user_id
             is_staff = user_id in state.accounts.users and policies.is_staff(state, user_id, space_id)
             if not is_staff and groups.isdisjoint(state.accounts.groups_of(user_id)):

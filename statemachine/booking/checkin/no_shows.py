@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking import deadlines, lost_time
 from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import MINUTE_MS
-from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.keys import days_of
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.store.tables import Tables
 
 
@@ -20,6 +24,25 @@ def excused_until(tables: Tables, booking: Booking, now_ms: int) -> int | None:
     if lost and lost[0][0] == approved.start_cell:
         return lost[0][1]
     return 0 if lost or lost_time.is_disrupted(tables, approved, now_ms) else None
+
+
+def is_carried_over(tables: Tables, booking: Booking, now_ms: int) -> bool:
+    """Return whether the user has checked in to an earlier booking of the seat, with no gap up to this one.
+
+    Only the last day is searched. Nobody can stay at a seat that is unusable at the booking's start.
+    """
+    approved = approved_booking(tables, booking)
+    if tables.version < gates.CHECK_IN_CARRIES_OVER or approved is None or booking.user_id in NOBODY:
+        return False
+    cell, seat = approved.start_cell, (approved.space_id, approved.seat_id)
+    ids = tables.bookings.live_during(booking.user_id, days_of(cell - CELLS_PER_DAY, cell))
+    others = (approved_booking(tables, tables.bookings.by_id[booking_id]) for booking_id in ids)
+    by_end = {other.end_cell: other for other in others if other and (other.space_id, other.seat_id) == seat}
+    while (earlier := by_end.get(cell)) is not None:
+        if is_checked_in(tables, earlier):
+            return not excused_until(tables, booking, now_ms)
+        cell = earlier.start_cell
+    return False
 
 
 def markable_from_ms(tables: Tables, booking: Booking, now_ms: int) -> int:

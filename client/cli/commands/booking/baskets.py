@@ -8,7 +8,13 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints, relative_dates, render, terminal, typed_arguments
-from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking, print_each, wish_of
+from deskraft.client.cli.commands.booking.bookings import (
+    check_in_hint,
+    describe_booking,
+    left_waitlists,
+    print_each,
+    wish_of,
+)
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Booking, Space, Wish
 from deskraft.wire import typed
@@ -76,7 +82,11 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
     lines = [
         line
         for booking in bookings
-        for line in (describe_booking(render.booked(booking), booking, spaces), *check_in_hint(booking))
+        for line in (
+            describe_booking(render.booked(booking), booking, spaces),
+            *left_waitlists(booking),
+            *check_in_hint(booking),
+        )
     ]
     context.show({"items": bookings}, *lines)
 

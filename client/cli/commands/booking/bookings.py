@@ -268,9 +268,18 @@ def book(
     context.show(
         booking,
         f"{render.booked(booking)} {booking.seat_label} in {space.name if space else booking.space_id}: {when}",
+        *left_waitlists(booking),
         *check_in_hint(booking),
         f"Cancel it with: deskraft cancel {booking.id}{context.server_option()}",
     )
+
+
+def left_waitlists(booking: Booking) -> list[str]:
+    """Return a line for each space in which the booking has ended its owner's wait for a desk."""
+    day = f"{booking.starts_at:%Y-%m-%d}"
+    return [
+        f"This desk ends the wait for any desk in {space_id} on {day}." for space_id in booking.left_waitlists
+    ]
 
 
 def check_in_hint(booking: Booking) -> list[str]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints, terminal, typed_arguments
-from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking
+from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking, left_waitlists
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Booking, Space
 
@@ -69,7 +69,13 @@ def move(booking_id: str, seat: str | None, date: str | None, time: str | None, 
 
     booking = context.run(work, explain=explain)
     waits = ["It waits for approval there."] if booking.status == "requested" else []
-    context.show(booking, describe_booking("Moved to", booking, spaces), *waits, *check_in_hint(booking))
+    context.show(
+        booking,
+        describe_booking("Moved to", booking, spaces),
+        *waits,
+        *left_waitlists(booking),
+        *check_in_hint(booking),
+    )
 
 
 @click.command()
@@ -114,4 +120,6 @@ def undo(booking_id: str) -> None:
 
     booking = context.run(work)
     opening = "Restored, and awaits approval:" if booking.status == "requested" else "Restored"
-    context.show(booking, describe_booking(opening, booking, spaces), *check_in_hint(booking))
+    context.show(
+        booking, describe_booking(opening, booking, spaces), *left_waitlists(booking), *check_in_hint(booking)
+    )
