@@ -13,7 +13,7 @@ import { hash } from "../../lib/route.js";
 import { Dismissed, onUser, user } from "../../lib/session.js";
 import { seatName, spaceName, spaces } from "../../lib/spaces.js";
 import { dayName, localMoment, timeName } from "../../lib/time.js";
-import { placeName } from "../mine/labels.js";
+import { lastDayText, placeName } from "../mine/labels.js";
 
 const PATH = "/api/v1/me/inbox";
 const TYPES = [
@@ -29,6 +29,8 @@ const TYPES = [
   "deskraft.user.applicants-waiting",
   "deskraft.user.rows-held",
   "deskraft.user.leavers-blocked",
+  "deskraft.user.administrator-demoted",
+  "deskraft.user.last-day-set",
   "deskraft.user.emails-paused",
   "deskraft.user.choices-changed", // Sent when the inbox is marked as read in another browser.
 ];
@@ -93,12 +95,13 @@ function draw() {
 }
 
 /** Return the address that a notification leads to, or null. */
-function linkOf({ type, data }) {
+function linkOf({ type, data, name }) {
   if (type === "user.applicants-waiting") return hash("admin/sso");
   if (type === "user.calendar-closed") return hash("history", { show: "calendar" });
   if (type === "user.maker-left") return hash("admin/programs");
   if (type === "user.emails-paused") return hash("account", { part: "notifications" });
-  if (data.assignment_id) return hash("mine");
+  if (data.assignment_id || type === "user.last-day-set") return hash("mine");
+  if (type === "user.administrator-demoted") return hash("admin/people", name ? { id: data.admin_id } : {});
   if (type === "user.rows-held") return hash("admin/import");
   if (type === "user.leavers-blocked") return hash("admin/people");
   return data.booking_id && type !== "user.colleague-booked"
@@ -116,12 +119,15 @@ function fixedDeskName({ space_id: spaceId, seat_id: seatId, first, last }) {
 function textOf({ type, data, title, name, others }) {
   if (type === "user.maker-left")
     return translate(`bell.told.${type}`, { ended: data.ended, kept: data.kept });
+  if (type === "user.last-day-set")
+    return data.last_day ? lastDayText(data.last_day) : translate("bell.told.user.last-day-set");
   const space = spaceName(data.space_id);
   const key = type === "meeting.declined" && name ? "bell.declinedBy" : `bell.told.${type}`;
   const what = translate(key, {
     count: data.waiting,
     space,
-    who: name,
+    who: name ?? "—",
+    date: data.until && dayName(data.until),
     time: timeName(data.booked_time ?? ""),
   });
   if (type === "user.emails-paused") return `${translate(`messages.pausedBy.${data.cause}`)} ${what}`;

@@ -72,6 +72,7 @@ export function assignmentActions(read, changed, date = "") {
 }
 
 export async function assign({ space, date }, person = null) {
+  const { items: assigned } = await stillWanted(api.get(pathOf({ space_id: space.id })));
   const who = person ? knownPerson(person) : personPicker({ guests: false });
   const desks = space.seats.filter((each) => each.kind !== "room").map((each) => [each.id, each.label]);
   const seat = choice(desks, "", { name: "seat", required: true });
@@ -83,26 +84,33 @@ export async function assign({ space, date }, person = null) {
   days.node.addEventListener("change", () =>
     days.node.querySelector("input")?.setCustomValidity(days.read().length ? "" : words("someDay")),
   );
-  const outages = el("div", { class: "warn", role: "status" });
-  const showOutages = () => {
+  const warnings = el("div", { class: "warn", role: "status" });
+  const isSucceeded = (desk) =>
+    desk.ends_with_membership &&
+    desk.seat_id === seat.value &&
+    (!until.value || until.value > desk.until) &&
+    desk.weekdays.some((day) => days.read().includes(day));
+  const successionText = (desk) => words("succeeds", { name: nameOf(desk.user), date: dayName(desk.until) });
+  const showWarnings = () => {
     const coming = (space.seats.find(({ id }) => id === seat.value)?.outages ?? []).filter(
       (outage) =>
         dateOf(outage.ends_at) >= from.value && (!until.value || dateOf(outage.starts_at) <= until.value),
     );
+    const texts = [...assigned.filter(isSucceeded).map(successionText), ...coming.map(outageText)];
     fill(
-      outages,
-      coming.map((outage) => el("p", { text: outageText(outage) })),
+      warnings,
+      texts.map((text) => el("p", { text })),
     );
-    outages.hidden = !coming.length;
+    warnings.hidden = !texts.length;
   };
-  for (const input of [seat, from, until]) input.addEventListener("input", showOutages);
-  showOutages();
+  for (const input of [seat, from, until, days.node]) input.addEventListener("input", showWarnings);
+  showWarnings();
   const made = await form({
     title: words("assign"),
     content: [
       who.node,
       field(translate("book.seat"), seat),
-      outages,
+      warnings,
       el(
         "div",
         { class: "stack" },

@@ -2,6 +2,7 @@
 
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { isAfterLastDay, user } from "../../lib/session.js";
 import { bookedSeat, inZone, seatName, spaceOf } from "../../lib/spaces.js";
 import {
   dateOf,
@@ -85,3 +86,9 @@ export const outageText = ({ starts_at: from, ends_at: to, reason }) =>
   ]
     .filter(Boolean)
     .join(" ");
+
+export const lastDayText = (date) => translate("mine.lastDay", { date: dayName(date) });
+
+/** Return whether the user's own booking, meeting or waitlist entry begins after the user's last day. */
+export const outlastsMembership = (place) =>
+  (place.user_id === user()?.id || Boolean(place.organiser)) && isAfterLastDay(dateOf(place.starts_at));

@@ -14,7 +14,7 @@ import { button, refusalText } from "../../lib/ui.js";
 import { face } from "../book/faces.js";
 import { closedText } from "../book/sentences.js";
 import { bookingActions } from "../mine/booking_actions.js";
-import { closedTimeText } from "../mine/labels.js";
+import { closedTimeText, outlastsMembership } from "../mine/labels.js";
 import { titleOf } from "../mine/rows.js";
 import { deadlineText, mayCancel, termsOf } from "../mine/terms.js";
 import { waitlistCostText } from "../passes/cost.js";
@@ -39,7 +39,8 @@ export const elsewhere = (week, { space_id: id }) => (id === week.spaceId ? "" :
  * @typedef {{ time?: any, remark?: string, notes: any[], buttons?: any }} DeskParts
  */
 
-export const isBeyondHorizon = (day) => day.refusal?.code === "beyond-horizon";
+/** Return whether a day is too far ahead to book, because of the horizon or the end of the membership. */
+export const isBeyondHorizon = (day) => ["beyond-horizon", "after-last-day"].includes(day.refusal?.code);
 
 /** Return the days that get a row: those that are bookable or hold something of the member's, and always the first. */
 export function listedDays(days) {
@@ -124,18 +125,25 @@ const bookingLink = (week, booking) =>
   el("a", {
     class: "week-meeting",
     href: hash("booking", { id: booking.id }),
-    text: joined([hoursName(booking.starts_at, booking.ends_at), titleOf(booking), elsewhere(week, booking)]),
+    text: joined([
+      hoursName(booking.starts_at, booking.ends_at),
+      titleOf(booking),
+      elsewhere(week, booking),
+      outlastsMembership(booking) && translate("mine.afterLastDay"),
+    ]),
   });
 
 /** @returns {DeskParts} */
 function bookedParts(week, day, desk) {
   const isRequest = desk.status === "requested";
   const isUndoable = week.fresh.has(desk.id) && mayCancel(desk);
-  const label = isRequest ? desk.seat_label : `✓ ${desk.seat_label}`;
+  const isTooLate = outlastsMembership(desk);
+  const label = isRequest || isTooLate ? desk.seat_label : `✓ ${desk.seat_label}`;
   return {
     time: desk,
     notes: [
       note([elsewhere(week, desk), isRequest && translate("history.requested"), ...termsOf(desk)]),
+      isTooLate && note([translate("mine.afterLastDay")], "bad"),
       desk.seat_unavailable && note([translate("mine.noSeat")], "bad"),
       desk.space_closed && note([closedTimeText(desk)], "bad"),
     ],

@@ -27,7 +27,7 @@ import { toast } from "../../lib/ui.js";
 import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
 import { sendCancel } from "../mine/actions.js";
-import { placeName } from "../mine/labels.js";
+import { lastDayText, placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
 import { sendBooking } from "../outcome/index.js";
 import { confirmRefund } from "../passes/refund.js";
@@ -265,12 +265,14 @@ export class Week {
       text: translate("book.other-date"),
       data: { name: "later" },
     });
+    const lastDay = !this.whom && user()?.last_day;
     const remark = (text) => el("p", { class: "quiet", text });
     refill(
       this.foot,
       this.inputs,
       everyWeek(this),
       !days.some(isBeyondHorizon) && later,
+      lastDay && remark(lastDayText(lastDay)),
       !days.length && remark(translate("week.shut")),
       zone && !this.openDay && remark(translate("book.zone", { zone })),
     );

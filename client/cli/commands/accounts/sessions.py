@@ -76,7 +76,8 @@ def whoami() -> None:
     user: Me = context.run(lambda client: client.me())
     role = "an administrator" if user.role == "admin" else "a user"
     desks = f", staff of {', '.join(user.staff_of)}" if user.staff_of else ""
-    context.show(user, f"{render.person(user)}, {role}{desks}  {user.id}")
+    leaves = f", last day {user.last_day}" if user.last_day else ""
+    context.show(user, f"{render.person(user)}, {role}{desks}{leaves}  {user.id}")
 
 
 @click.command()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import uuid
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import click
@@ -15,6 +16,7 @@ from deskraft.client.cli.commands.accounts import deletion, transfers, user_limi
 from deskraft.client.cli.commands.accounts.made_secrets import secret_lines
 from deskraft.client.cli.commands.spaces.policy_options import format_override
 from deskraft.client.cli.people import find_user_id
+from deskraft.client.errors import Refused
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -258,8 +260,8 @@ def block(who: str, cancel_bookings: bool) -> None:
 def last_day(who: str, day: str | None, clear: bool) -> None:
     """End the membership of WHO after DATE.
 
-    Nothing later can be booked, and no plan renews. When the day ends, the account is blocked. Seven days
-    later, its later desk bookings are cancelled and refunded, and its fixed desks end. Meetings stay.
+    WHO is told. Nothing later can be booked, and no plan renews. When the day ends, the account is blocked.
+    Seven days later, its later desk bookings are cancelled and refunded, and its fixed desks end. Meetings stay.
 
     \b
     Examples:
@@ -272,14 +274,35 @@ def last_day(who: str, day: str | None, clear: bool) -> None:
     async def work(client: Client) -> list[str]:
         user_id = await find_user_id(client, who)
         await client.people.set_last_day(user_id, day)
-        return await secret_lines(client, user_id) if day else []
+        if not day:
+            return []
+        return [*await _later_holdings(client, user_id, day), *await secret_lines(client, user_id)]
 
-    secrets = context.run(work, explain=hints.advise)
+    lines = context.run(work, explain=hints.advise)
     message = f"The last day of {who} is {day}." if day else f"{who} has no last day."
-    context.show({"user": who, "last_day": day}, message, *secrets)
+    context.show({"user": who, "last_day": day}, message, *lines)
 
 
-_act("unblock", "{} can log in again.", "Unblock WHO, and clear a last day that has come.")
+async def _later_holdings(client: Client, user_id: str, day: str) -> list[str]:
+    """Describe the user's fixed desks, bookings and meetings after the last day, as far as the caller may read them."""
+    lines = []
+    with suppress(Refused):
+        for desk in await client.assignments.mine(user_id=user_id):
+            if desk.ends_with_membership:
+                lines.append(f"  {desk.space_id}/{desk.seat_id}, a fixed desk")
+        upcoming = client.people.bookings(user_id, when="upcoming")
+        live = [booking async for booking in upcoming if booking.status in ("confirmed", "requested")]
+        for booking in sorted(live, key=lambda booking: booking.starts_at):
+            if booking.starts_at.date().isoformat() > day:
+                lines.append(f"  {booking.space_id}/{booking.seat_id}, {booking.starts_at:%Y-%m-%d %H:%M}")
+    return ["After that day, desks will be freed, and meetings stay:", *lines] if lines else []
+
+
+_act(
+    "unblock",
+    "{} can log in again. Emails stay paused until they enter a code.",
+    "Unblock WHO, and clear a last day that has come.",
+)
 _act("end-sessions", "{} is logged out everywhere.", "Log WHO out everywhere; they can log in again.")
 _act("promote", "{} is an administrator.", "Make WHO an administrator.")
 _act(

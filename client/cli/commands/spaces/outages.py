@@ -18,6 +18,7 @@ from deskraft.wire.spaces import WEEKDAYS
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
+    from deskraft.client.assignments import Assignment
 
 
 def seat_id_in(space: Space, typed: str) -> str | None:
@@ -57,7 +58,10 @@ def _overlap(booking: Booking, outage: Outage) -> bool:
 async def confirm_assignment(
     client: Client, space_id: str, typed_seat: str, first: str, last: str | None, weekdays: Sequence[str]
 ) -> None:
-    """Show the outages on the dates of a new fixed desk. The assignment itself reports any refusal."""
+    """Show the outages on the dates of a new fixed desk, and the leaver's desk that it shortens.
+
+    The assignment itself reports any refusal.
+    """
 
     def is_on_its_dates(outage: Outage) -> bool:
         low = max(outage.starts_at.date().isoformat(), first)
@@ -67,18 +71,29 @@ async def confirm_assignment(
             day.isoformat() <= high and WEEKDAYS[day.weekday()] in (weekdays or WEEKDAYS) for day in week
         )
 
+    def is_succeeded(desk: Assignment) -> bool:
+        shares_a_weekday = not set(desk.weekdays).isdisjoint(weekdays or WEEKDAYS)
+        return desk.ends_with_membership and shares_a_weekday and (desk.until or first) < first
+
     with suppress(Refused, ValueError):
         space = await client.space(space_id)
         seat_id = seat_id_in(space, typed_seat)
         seats = (seat for seat in space.seats if seat.id == seat_id)
-        _confirm(
-            [(seat.label, outage) for seat in seats for outage in seat.outages if is_on_its_dates(outage)]
-        )
+        outages = [
+            (seat.label, outage) for seat in seats for outage in seat.outages if is_on_its_dates(outage)
+        ]
+        leavers = [
+            f"This shortens the fixed desk of {desk.user.login}, whose last day is {desk.until}."
+            for desk in await client.assignments.of_space(space_id)
+            if desk.seat_id == seat_id and desk.user and is_succeeded(desk)
+        ]
+        _confirm(outages, leavers)
 
 
-def _confirm(outages: list[tuple[str, Outage]]) -> None:
-    """Print the outages. A terminal is asked whether to go on; a script goes on."""
-    for label, outage in outages:
-        terminal.echo(f"{label} is {format_outage(outage)}.", err=True)
-    if outages and sys.stdin.isatty():
+def _confirm(outages: list[tuple[str, Outage]], remarks: Sequence[str] = ()) -> None:
+    """Print the outages and remarks. A terminal is asked whether to go on; a script goes on."""
+    lines = [*(f"{label} is {format_outage(outage)}." for label, outage in outages), *remarks]
+    for line in lines:
+        terminal.echo(line, err=True)
+    if lines and sys.stdin.isatty():
         click.confirm("Go on? The member will be told.", abort=True, err=True)
