@@ -5,10 +5,13 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD
+from tests.api.support.paths import PASSES, USERS
 from tests.browser.assertions import expect
+from tests.browser.owners import called
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as
 from tests.browser.people import Person
-from tests.browser.support.dialogs import dialog, press_in_dialog
+from tests.browser.support.coworking import Coworking
+from tests.browser.support.dialogs import dialog, press_in_dialog, submit_dialog
 
 TODAY = datetime.now(UTC).date()
 
@@ -66,3 +69,67 @@ async def test_people_lists_a_blocked_holder_until_the_desk_is_freed(cluster, op
     await press_in_dialog(page, "Free everything now")
     await expect(page.get_by_role("button", name="Free everything now")).to_have_count(0)
     assert (await admin.call("GET", f"/api/v1/assignments?user_id={user_id}"))["items"] == []
+
+
+async def with_fridas_holdings(node, open_page):
+    """Give Frida a plan, a later desk and a later meeting, and no last day. Carl becomes an administrator."""
+    office = await Coworking(node, open_page).open(has_mail=False)
+    await set_fridas_last_day(office, None)
+    await called(node, office.admin, f"{USERS}/{node.replica.state.accounts.users_by_login['carl']}/promote")
+    await office.set(policy={"passes_required": True, "one_seat_at_a_time": False})
+    for unit in ("day", "room_hour"):
+        plan = {"user_id": office.frida_id, "unit": unit, "amount": 8, "repeat": "monthly"}
+        await called(node, office.admin, PASSES, plan)
+    for seat, day in (("A1", "2026-11-24"), ("A1", "2026-11-27"), ("R1", "2026-11-26")):
+        await office.book("frida", seat, 10, day=day)
+    return office
+
+
+async def set_fridas_last_day(office, day):
+    await called(office.node, office.admin, f"{USERS}/{office.frida_id}/last-day", {"last_day": day})
+
+
+async def test_members_screens_promise_nothing_beyond_the_last_day(node, open_page):
+    office = await with_fridas_holdings(node, open_page)
+    week = await office.screen("frida", "book", device="phone")
+    await expect(week.get_by_role("button", name="Make it every week")).to_be_visible()
+    mine = await office.screen("frida", "mine", device="phone")
+    await expect(mine.locator(".passes-left")).to_contain_text("Renews on")
+
+    await set_fridas_last_day(office, "2026-11-25")
+    await expect(mine.locator("main")).to_contain_text("The last day of your membership is")
+    await expect(mine.locator(".passes-left")).to_contain_text("ends with the membership")
+    await expect(mine.locator("[data-assignment]")).to_contain_text("until")
+    await expect(mine.locator(".item").get_by_text("after the last day")).to_have_count(2)
+    await expect(mine.locator(".item").get_by_text("confirmed")).to_have_count(1)
+    await assert_no_sideways_scroll(mine)
+    await mine.click("#bell")
+    await expect(mine.locator("#bell-list li").first).to_contain_text("The last day of your membership is")
+
+    await expect(week.locator(".week-foot")).to_contain_text("The last day of your membership is")
+    await expect(week.get_by_role("button", name="Make it every week")).to_have_count(0)
+    await expect(week.locator(".week-day").last).to_have_attribute("data-date", "2026-11-27")
+    await expect(week.locator(".week-day").last).to_contain_text("after the last day")
+    await expect(week.locator('.week-day[data-date="2026-11-26"]')).not_to_contain_text("F1")
+
+
+async def test_owner_sees_what_follows_a_last_day_and_is_warned_before_a_succession(node, open_page):
+    office = await with_fridas_holdings(node, open_page)
+    page = await office.screen("carl", f"admin/people?id={office.frida_id}", device="phone")
+    await page.get_by_role("button", name="Set a last day").click()
+    await dialog(page).get_by_label("Last day").fill("2026-11-25")
+    await expect(dialog(page).locator("li")).to_contain_text(["Desk F1", "Desk A1", "Oak"])
+    await dialog(page).get_by_label("Last day").fill("2026-11-26")
+    await expect(dialog(page).locator("li")).to_have_count(2)
+    await press_in_dialog(page, "Save")
+    await expect(page.locator("h1")).to_contain_text("Last day")
+
+    page = await office.screen("carl", f"admin/people?id={office.bella_id}", device="phone")
+    await page.locator("[data-act=assign]").click()
+    await dialog(page).locator("select").select_option("hq")
+    await submit_dialog(page)
+    await dialog(page).locator("[name=seat]").select_option("F1")
+    await dialog(page).locator("[name=from]").fill("2026-12-01")
+    await expect(dialog(page)).to_contain_text("That shortens their fixed desk, and they will be told.")
+    await submit_dialog(page)
+    await expect(page.locator("main")).to_contain_text("Desk F1")

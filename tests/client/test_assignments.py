@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.client.fake import BOOKING, FakeNode, ok, problem
+from tests.client.support.samples import ANN, SPACE, USERS
 from tests.client.support.shell import Shell
 
 ALL = "/api/v1/spaces/hq/assignments"
@@ -40,3 +41,28 @@ def test_freeing_fixed_desk_for_a_day_needs_no_id_if_only_one_assignment_matches
     others = [DESK | {"id": "f2", "weekdays": ["wed"]}, DESK | {"id": "f3", "from": "2027-01-01"}]
     node.on("GET /api/v1/assignments", ok({"items": [*others, DESK]}))
     assert deskraft("assignment", "release", "2026-12-07", "2026-12-08").exit_code == 0
+
+
+def test_assigning_a_leavers_desk_says_that_it_is_shortened(deskraft: Shell, node: FakeNode) -> None:
+    leavers = DESK | {"until": "2026-12-10", "ends_with_membership": True}
+    node.on("GET /api/v1/people/bob", ok({"id": "u2", "login": "bob"}))
+    node.on("GET /api/v1/spaces/hq", ok(SPACE))
+    node.on(f"GET {ALL}", ok({"items": [leavers]}))
+    node.on(f"POST {ALL}", ok(DESK))
+    words = "assignment", "add", "hq", "A1", "bob", "2026-12-11"
+    assert "shortens the fixed desk of annie, whose last day is 2026-12-10" in deskraft(*words).stderr
+    assert "shortens" not in deskraft(*words, "--weekdays", "fri").stderr
+
+
+def test_last_day_lists_the_later_desks_and_bookings(deskraft: Shell, node: FakeNode) -> None:
+    user = f"{USERS}/u-1"
+    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
+    node.on(f"POST {user}/last-day", ok({}))
+    node.on(
+        "GET /api/v1/assignments", ok({"items": [DESK | {"seat_id": "F1", "ends_with_membership": True}]})
+    )
+    node.on(f"GET {user}/bookings", ok({"items": [BOOKING], "next": None}))
+    day = BOOKING["starts_at"][:10]
+    earlier = deskraft("user", "last-day", "annie", "2026-01-01").stdout
+    assert "hq/F1, a fixed desk" in earlier and day in earlier
+    assert f", {day}" not in deskraft("user", "last-day", "annie", day).stdout
