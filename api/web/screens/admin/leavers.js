@@ -49,7 +49,7 @@ async function laterHoldings(who, input) {
     const shown = texts.slice(0, HOLDINGS_SHOWN).map((text) => el("li", { text }));
     if (texts.length > HOLDINGS_SHOWN) shown.push(el("li", { text: "…" }));
     const title = el("b", { text: t(`leaver.later.${key}`, { number: texts.length }) });
-    return texts.length > 0 && el("div", {}, title, el("ul", {}, shown));
+    return texts.length > 0 && el("div", {}, title, el("ul", { class: "plain" }, shown));
   };
   const draw = () => {
     const day = input.value;
