@@ -92,7 +92,7 @@ class Passes:
         key: str | None = None,
     ) -> LedgerLineView:
         """Grant passes to a person or a group. Repeating the call with the same `key` grants them only once. Raises Refused:
-        "pass-expired", "has-plan", "after-last-day".
+        "pass-expired", "has-plan", "after-last-day", "rooms-are-free".
 
         Without a `unit`, the passes are desk days, or else the only unit that the holder can spend.
         `valid_until` is the last booking date that the passes can pay for, and `expires_on` is the last date on which they can be spent.

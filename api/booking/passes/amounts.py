@@ -60,7 +60,7 @@ def plan_of(state: State, grant: Adjustment, now_ms: int, renews_on: date | None
 def plan_starting(state: State, grant: Adjustment, now_ms: int, starts_on: date) -> StartPlan:
     """Build the command for an own-month plan that starts on a date. Raises ValueError with the reason unless that is within a year."""
     clocks = _clocks(state, now_ms)
-    today = min(clock.date() for clock in clocks)
+    today = today_of(state, now_ms)
     latest = date.fromordinal(year_after(max(clock.date() for clock in clocks).toordinal()))
     if not today <= starts_on <= latest:
         raise ValueError(f"must be from today to {latest}")
@@ -69,6 +69,11 @@ def plan_starting(state: State, grant: Adjustment, now_ms: int, starts_on: date)
         lot = lot_of(state, grant.lot.amount, starts_on - timedelta(days=1))
         command = replace(command, lot=lot, day_of_month=starts_on.day)
     return replace(command, pays_for="own-month", starts_on=starts_on.toordinal())
+
+
+def today_of(state: State, now_ms: int) -> date:
+    """Return the date on which a plan begins that starts now: today's, where dates end last."""
+    return min(clock.date() for clock in _clocks(state, now_ms))
 
 
 def _clocks(state: State, now_ms: int) -> list[datetime]:

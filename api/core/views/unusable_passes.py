@@ -43,14 +43,21 @@ class Spending:
     def is_unusable(self, key: AccountKey) -> bool:
         """Return whether no space charges the holder in this unit.
 
-        Desk days and room hours are often granted before passes are required. So they count only for a holder who pays by the hour.
+        Desk days and room hours are often granted before passes are required. So they count only for a holder who pays by the hour,
+        or whose flat rate makes the rooms free.
         """
         pays_by_hour = False
         for units in self._units_of_spenders(key):
             if key.unit in units:
                 return False
             pays_by_hour |= "desk_hour" in units
-        return pays_by_hour or key.unit == "desk_hour"
+        return pays_by_hour or key.unit == "desk_hour" or self.has_free_rooms(key)
+
+    def has_free_rooms(self, key: AccountKey) -> bool:
+        """Return whether the account has room hours, and only flat rates keep its holder from spending them."""
+        if key.unit != "room_hour" or any(key.unit in units for units in self._units_of_spenders(key)):
+            return False
+        return any(key.unit in units for units in self._units_of_spenders(key, flat_rates=False))
 
     def warnings(self, keys: Iterable[AccountKey]) -> Iterator[PolicyWarningView]:
         """Yield a warning for each of these accounts that has passes or a plan, and is unusable."""
@@ -71,31 +78,43 @@ class Spending:
             unit=key.unit,
         )
 
-    def _units_of_spenders(self, key: AccountKey) -> Iterator[set[Unit]]:
+    def _units_of_spenders(self, key: AccountKey, *, flat_rates: bool = True) -> Iterator[set[Unit]]:
         accounts = self._state.accounts
         user_ids = accounts.members.get(key.group_id, ()) if key.group_id else (key.user_id,)
         if not user_ids:
-            yield self._units((key.group_id,), ())
+            yield self._units((key.group_id,), (), flat_rates=flat_rates)
         for user_id in user_ids:
             limits = accounts.own_limits.get(user_id)
-            yield self._units(accounts.groups_of(user_id), limits.policies if limits else ())
+            yield self._units(
+                accounts.groups_of(user_id), limits.policies if limits else (), flat_rates=flat_rates
+            )
 
-    def _units(self, group_ids: tuple[str, ...], own_policies: tuple[OwnPolicy, ...]) -> set[Unit]:
+    def _units(
+        self, group_ids: tuple[str, ...], own_policies: tuple[OwnPolicy, ...], *, flat_rates: bool
+    ) -> set[Unit]:
         groups = frozenset(self._ruled_groups.intersection(group_ids))
-        if (groups, own_policies) not in self._cache:
+        terms = groups, own_policies, flat_rates
+        if terms not in self._cache:
             own = {entry.space_id: entry for entry in own_policies}
-            self._cache[groups, own_policies] = set(self._charged_units(groups, own))
-        return self._cache[groups, own_policies]
+            self._cache[terms] = set(self._charged_units(groups, own, flat_rates=flat_rates))
+        return self._cache[terms]
 
-    def _charged_units(self, groups: frozenset[str], own: dict[str, OwnPolicy]) -> Iterator[Unit]:
+    def _charged_units(
+        self, groups: frozenset[str], own: dict[str, OwnPolicy], *, flat_rates: bool
+    ) -> Iterator[Unit]:
         for space_id in self._rules.keys() | own.keys():
             rules = self._rules.get(space_id) or SpaceRules(space_id)
-            policy = merged(rules.policy, overrides_for(rules, groups, own.get(space_id)))
+            overrides = overrides_for(rules, groups, own.get(space_id))
+            policy = merged(rules.policy, overrides)
+            is_required = policy.passes_required
+            if not flat_rates:
+                weaker = (merged(rules.policy, overrides[first:]) for first in range(len(overrides) + 1))
+                is_required = any(layer.passes_required for layer in weaker)
             zones = {zone.zone for zone in rules.zones if zone.passes_required}
-            if rules.retired or not (policy.passes_required or zones):
+            if rules.retired or not (is_required or zones):
                 continue
             for zone, is_room in self._seat_kinds(space_id):
-                if policy.passes_required or zone in zones:
+                if is_required or zone in zones:
                     yield "room_hour" if is_room else desk_unit(by_hour=policy.desks_by_hour)
 
     def _seat_kinds(self, space_id: str) -> set[tuple[str, bool]]:
@@ -115,10 +134,14 @@ class Spending:
 
 def unusable_text(holder: str, unit: Unit) -> str:
     """Say that a holder cannot spend a unit, and what to do about it."""
-    return (
-        f"{holder} cannot spend {UNITS[unit].label}s, because no space charges them in that unit. "
+    advice = (
         "Grant another unit, or check passes_required and desks_by_hour in the limits that apply to them."
     )
+    if unit == "room_hour":
+        advice = (
+            "To charge for rooms despite a flat rate, turn on passes_required in the rules of their zone."
+        )
+    return f"{holder} cannot spend {UNITS[unit].label}s, because no space charges them in that unit. {advice}"
 
 
 def usable_accounts(state: State, user_ids: Iterable[str]) -> list[AccountKey]:

@@ -17,6 +17,8 @@ from deskraft.statemachine.booking.assignments.model import (
     AssignmentChange,
     AssignmentChanged,
 )
+from deskraft.statemachine.booking.passes.prices import Tariff
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
 
@@ -34,6 +36,7 @@ class _Words(NamedTuple):
     affected: str
     closure: str
     outage: str
+    outage_with_passes: str
     still_assigned: str
 
 
@@ -57,6 +60,7 @@ _WORDS: dict[Language, _Words] = {
         affected="Please check your fixed desk: {place}",
         closure="The space will be closed, or have shorter hours, on days of your fixed desk.",
         outage="Your fixed desk will be out of service. You can book another desk for that time.",
+        outage_with_passes="Your fixed desk will be out of service. Ask the front desk for another one: it is free for that time.",
         still_assigned="The desk stays assigned to you.",
     ),
     "ru": _Words(
@@ -78,6 +82,7 @@ _WORDS: dict[Language, _Words] = {
         affected="Проверьте закреплённое место: {place}",
         closure="В дни, на которые за вами закреплено место, коворкинг будет закрыт или сократит часы работы.",
         outage="Ваше закреплённое место будет недоступно. На это время можно забронировать другое.",
+        outage_with_passes="Ваше закреплённое место будет недоступно. Попросите на ресепшене другое: на это время оно бесплатно.",
         still_assigned="Место остаётся закреплённым за вами.",
     ),
 }  # fmt: skip
@@ -113,9 +118,16 @@ def disruption_email(event: AssignmentAffected, state: State, reader: Reader) ->
     if event.outage is None:
         opening, rows = texts.closure, closure_rows(state, reader, space, *event.days)
     else:
-        opening, rows = texts.outage, [outage_row(reader, space, event.outage)]
+        is_charged = _charges_for_desks(state, desk.user_id, space)
+        opening = texts.outage_with_passes if is_charged else texts.outage
+        rows = [outage_row(reader, space, event.outage)]
     if event.reason:
         rows.append((WORDS[reader.language].reason, plain(event.reason)))
     facts = (Fact(texts.place, location), *(Fact(*row) for row in rows))
     subject = texts.affected.format(place=location)
     return MailContent(reader.language, subject, opening, facts, remarks=(texts.still_assigned,))
+
+
+def _charges_for_desks(state: State, user_id: str, space: Space) -> bool:
+    tariff = Tariff(state, user_id, space.id)
+    return any(tariff.unit_of(seat.id) not in (None, "room_hour") for seat in space.seats)

@@ -107,7 +107,7 @@ def _dues_of_move(
     now_ms = context.now_ms
     is_replacement = principles.is_free_replacement(tables, actor_id, payment, before, now_ms)
     dues = principles.change_costs_what_it_adds(
-        tables, payment, before, want, now_ms, is_replacement=is_replacement
+        tables, actor_id, payment, before, want, now_ms, is_replacement=is_replacement
     )
     if tables.version < gates.LOSS_RECORDED:
         return charge_replay.without_past_loss(dues, lost, principles.next_cell(now_ms))

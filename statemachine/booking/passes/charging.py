@@ -31,6 +31,7 @@ from deskraft.statemachine.booking.passes.model import (
     Payment,
 )
 from deskraft.statemachine.booking.passes.prices import Tariff
+from deskraft.statemachine.booking.passes.replacements import without_free_time
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.passes.units import is_per_date
@@ -108,9 +109,10 @@ class Payer:
         )
         self._context.work += TRIAL_WORK * (1 + len(self._pending_items))
         for item in self._pending_items:
-            _pay(trial, "", user_id, _price(tables, user_id, item))
+            _pay(trial, "", user_id, _price(tables, self._actor_id, user_id, item))
         if leaving is None:
-            return _pay(trial, "", user_id, prices.price(tables, self.tariff.unit_of(seat_id), want))
+            dues = prices.price(tables, self.tariff.unit_of(seat_id), want)
+            return _pay(trial, "", user_id, _chargeable(tables, dues, self._actor_id, user_id, want))
         approved = approved_booking(tables, leaving)
         waits = bool(policies.approval_due_ms(tables, self._actor_id, user_id, want, approved))
         if tables.version < gates.PASS_SETTLEMENT:
@@ -148,8 +150,14 @@ def shortfall_violation(tables: Tables, shortfall: Shortfall | None) -> LimitVio
     return "no-pass", limit
 
 
-def _price(tables: Tables, user_id: str, want: BookSeat) -> Dues:
-    return prices.price(tables, Tariff(tables, user_id, want.space_id).unit_of(want.seat_id), want)
+def _price(tables: Tables, actor_id: str, user_id: str, want: BookSeat) -> Dues:
+    dues = prices.price(tables, Tariff(tables, user_id, want.space_id).unit_of(want.seat_id), want)
+    return _chargeable(tables, dues, actor_id, user_id, want)
+
+
+def _chargeable(tables: Tables, dues: Dues, actor_id: str, user_id: str, want: BookSeat) -> Dues:
+    stored = tables.bookings.by_id.get(want.booking_id)
+    return without_free_time(tables, dues, actor_id, user_id, stored)
 
 
 def _pay(transaction: Transaction, booking_id: str, user_id: str, dues: Dues) -> Shortfall | None:
@@ -199,9 +207,11 @@ def _keep_payment(tables: Tables, booking_id: str) -> None:
         tables.passes.put_payment(replace(payment, affected_ms=0))
 
 
-def charge_new(tables: Tables, context: ApplyContext, booking: Booking, want: BookSeat) -> None:
+def charge_new(
+    tables: Tables, context: ApplyContext, booking: Booking, want: BookSeat, actor_id: str
+) -> None:
     """Charge the passes for a new or restored booking or request. What a cancellation did not refund is not charged again."""
-    dues = _price(tables, booking.user_id, want)
+    dues = _price(tables, actor_id, booking.user_id, want)
     if tables.version < gates.PASS_SETTLEMENT:
         charge_replay.charge_booking(tables, context, booking, dues)
     else:

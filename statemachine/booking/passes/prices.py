@@ -16,6 +16,7 @@ from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.passes.dues import Dues
 from deskraft.statemachine.booking.passes.model import Due
+from deskraft.statemachine.booking.passes.replacements import without_free_time
 from deskraft.statemachine.booking.passes.units import UNITS, Unit, desk_unit, is_per_date
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, day_start, offset_at
@@ -109,7 +110,7 @@ def of_booking(tables: Tables, booking: Booking) -> Dues:
     unit = Tariff(tables, booking.user_id, booking.space_id, booking).unit_of(booking.seat_id)
     grid = DayGrid(rules_revision="", slot_cells=booking.end_cell - booking.start_cell, windows=())
     want = BookSeat(booking.id, booking.space_id, booking.seat_id, booking.start_cell, 1, grid)
-    return price(tables, unit, want)
+    return without_free_time(tables, price(tables, unit, want), booking.user_id, booking.user_id, booking)
 
 
 def dated(tables: Tables, unit: Unit, want: BookSeat, start_cell: int, end_cell: int) -> Dues:

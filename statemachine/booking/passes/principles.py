@@ -19,7 +19,8 @@ from deskraft.statemachine.booking.lost_time import Ranges
 from deskraft.statemachine.booking.passes import prices
 from deskraft.statemachine.booking.passes.dues import Dues, difference, outside, union, within
 from deskraft.statemachine.booking.passes.model import Payment
-from deskraft.statemachine.booking.passes.units import is_per_date
+from deskraft.statemachine.booking.passes.replacements import without_free_time
+from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.limits import STAFF_UNDO_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -112,7 +113,14 @@ def next_cell(now_ms: int) -> int:
 
 
 def change_costs_what_it_adds(
-    tables: Tables, payment: Payment, before: Booking, want: BookSeat, now_ms: int, *, is_replacement: bool
+    tables: Tables,
+    actor_id: str,
+    payment: Payment,
+    before: Booking,
+    want: BookSeat,
+    now_ms: int,
+    *,
+    is_replacement: bool,
 ) -> Dues:
     """Return the dues of a booking after a move.
 
@@ -124,7 +132,7 @@ def change_costs_what_it_adds(
     retained: Dues = ()
     is_continued = before.id in tables.bookings.continuations
     began = tables.bookings.stay_start(before) if is_continued else want.start_cell
-    added = prices.price(tables, unit, want)
+    added = without_free_time(tables, prices.price(tables, unit, want), actor_id, before.user_id, before)
     held_places = [(before, payment.dues)]
     approved = approved_booking(tables, before)
     if approved is not None:
@@ -133,7 +141,11 @@ def change_costs_what_it_adds(
         if booking.space_id == want.space_id and tariff.unit_of(booking.seat_id) == unit:
             retained += within(dues, began, policies.range_of(want)[1])
             added = outside(added, booking.start_cell, booking.end_cell)
-            if unit is not None and is_per_date(unit):
+            if (
+                unit is not None
+                and is_per_date(unit)
+                and not _replaces_fixed_desk(tables, want, booking, unit)
+            ):
                 added = _free_time_stays_free(tables, added, want, booking, dues)
         elif is_replacement:
             dues_there = tuple(replace(due, space_id=want.space_id) for due in dues)
@@ -141,6 +153,14 @@ def change_costs_what_it_adds(
     if before.start_cell * CELL_MS <= now_ms:
         added = within(added, lost_time.slot_start(tables, before, now_ms))
     return union(retained, added)
+
+
+def _replaces_fixed_desk(tables: Tables, want: BookSeat, booking: Booking, unit: Unit) -> bool:
+    """Return whether a booking is free only during an outage, so that it does not make its whole date free."""
+    if booking.user_id not in tables.assignments.by_user or tables.version < gates.FREE_DESK_FOR_HOLDER:
+        return False
+    held_time = prices.dated(tables, unit, want, booking.start_cell, booking.end_cell)
+    return without_free_time(tables, held_time, booking.user_id, booking.user_id, booking) != held_time
 
 
 def _free_time_stays_free(tables: Tables, added: Dues, want: BookSeat, booking: Booking, dues: Dues) -> Dues:

@@ -12,6 +12,7 @@ from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, R
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import SetBlocked
 from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.assignments.model import AssignSeat
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking
@@ -40,7 +41,7 @@ from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
 from scripts.tools.small_limits import limited
-from tests.statemachine.support.spaces import Premises, affected, premises_at
+from tests.statemachine.support.spaces import DESK, NO_CONSENT, UTC, Premises, affected, premises_at
 from tests.statemachine.support.worlds import LIMITS
 
 ANN = AccountKey("ann", "", "day")
@@ -106,6 +107,18 @@ def test_lost_time_is_refunded_while_a_free_extension_waits_from_rules_version_6
     world.batch()
     assert world.admin(AnswerRequest(booking.id, approved)).ok
     assert spent(world) == days
+
+
+@pytest.mark.parametrize(("version", "days"), [(11, 1), (12, 0)])
+def test_desk_for_holder_of_broken_fixed_desk_is_free_from_rules_version_12(version: int, days: int) -> None:
+    world = selling(version)
+    assert world.admin(AssignSeat(DESK, world.state.spaces.by_id["hq"].revision, UTC, NO_CONSENT)).ok
+    assert world.seat(outages=(Outage(FREE_CELL, FREE_CELL + 3 * HOUR, ""),)).ok
+    want = world.booking("spare", "A2")
+    booking = world.admin(BookFor("ann", "", "", want)).result
+    assert spent(world) == days
+    assert world.admin(MoveBooking(booking.revision, replace(want, slots=4))).ok
+    assert spent(world) == 1
 
 
 @pytest.mark.parametrize(("version", "days"), [(4, 1), (5, 0)])

@@ -166,7 +166,8 @@ export function showWarnings(response) {
   for (const [unit, warnings] of Map.groupBy(unusable, (warning) => warning.unit)) {
     const more = warnings.length > MAX_NAMED ? "…" : "";
     const holders = warnings.slice(0, MAX_NAMED).map(holderText).join(", ") + more;
-    toast(translate("passes.unusable", { unit: translate(`passes.unit.${unit}`), names: holders }), {
+    const text = unit === "room_hour" ? "passes.unusableRooms" : "passes.unusable";
+    toast(translate(text, { unit: translate(`passes.unit.${unit}`), names: holders }), {
       kind: "bad",
     });
   }

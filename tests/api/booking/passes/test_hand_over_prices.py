@@ -36,8 +36,8 @@ async def cancel_bobs(office):
 
 @pytest.mark.parametrize(("pack", "not_covered"), [(5, 0), (1, 2), (0, 3)])
 async def test_meeting_from_a_flat_rate_is_charged_to_the_receiver(office, pack, not_covered):
-    await set_flat_rate(office, office.alice_id)
     await office.grant(9, unit=UNIT)
+    await set_flat_rate(office, office.alice_id)
     if pack:
         await office.grant(pack, unit=UNIT, user_id=office.bob_id)
     await office.book(3, seat=ROOM, slots=3)
