@@ -39,15 +39,6 @@ def is_charge_held(state: State, line: LedgerLine) -> bool:
     return booking is not None and is_held(state, booking)
 
 
-def is_advance_held(state: State, line: LedgerLine) -> bool:
-    """Return whether a line draws on a blocked leaver's plan for a desk after the last day."""
-    user_id = line.key.user_id
-    is_for_desk = line.kind == "advanced" and line.key.unit != "room_hour"
-    return (
-        is_for_desk and user_id in state.departures.holding and state.departures.is_gone_on(user_id, line.day)
-    )
-
-
 def fixed_cells(state: State, space_id: str, seat_id: str, period: Period) -> int:
     """Return the bitmap of the cells in which a seat counts as a fixed desk.
 

@@ -85,7 +85,7 @@ class BalanceView(Struct, frozen=True):
     ]
     plan: MonthlyPlanView | None = None
     drawn_ahead: Annotated[
-        Amount, Meta(description="What the plan's later months will pay for bookings.")
+        Amount, Meta(description="What bookings have drawn from later months, and will not be invoiced.")
     ] = 0
     not_covered: Annotated[
         Amount, Meta(description="What was drawn ahead for recent or coming dates, and no plan pays for.")

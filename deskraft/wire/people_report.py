@@ -10,6 +10,7 @@ from deskraft.wire.bookings import KnownUnit, PersonView
 from deskraft.wire.fields import known
 from deskraft.wire.groups import GroupNameView
 from deskraft.wire.passes import Amount
+from deskraft.wire.spaces import SettingsIncomplete
 
 SALE_KINDS = ("pack", "plan", "correction", "imported", "not_covered")
 # Maps each field of `SoldView` to its kind of sale and its unit.
@@ -114,3 +115,4 @@ class PeopleReportView(Struct, frozen=True):
     sales_incomplete: Annotated[
         bool, Meta(description="A full ledger has lost the dates of sales that may belong to these days.")
     ] = False
+    settings_incomplete: SettingsIncomplete = False

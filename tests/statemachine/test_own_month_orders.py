@@ -13,7 +13,8 @@ from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import LIVE, CancelBooking
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.passes import advances, charging
+from deskraft.statemachine.booking.passes import charging
+from deskraft.statemachine.booking.passes.debts import debts_of
 from deskraft.statemachine.booking.passes.model import (
     AccountKey,
     Adjustment,
@@ -148,9 +149,7 @@ class RandomPlanHolder:
 
     def not_covered(self):
         state = self.world.state
-        return sum(
-            sum(advances.not_covered(state, account).values()) for account in state.passes.accounts.values()
-        )
+        return sum(debts_of(state, account).not_covered.total() for account in state.passes.accounts.values())
 
 
 WEIGHTS = {

@@ -213,7 +213,7 @@ def test_ledger_lines_of_one_account_do_not_evict_other_lines(
     grants = tuple(Adjustment("grant", key, Lot(5)) for key in dict.fromkeys((TEAM, payer)))
     assert world.do(AdjustPasses(grants), session="s-root").ok
     world.booked("bob", "A2", user="bob")
-    with small(**{limit: 10}):
+    with small(**{limit: 10}, MAX_LEDGER_LINES_PER_GROUP=10 if payer == TEAM else 100):
         for number in range(10):
             world.booked(f"b{number}")
             assert world.cancel(f"b{number}").ok

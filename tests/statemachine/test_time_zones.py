@@ -5,11 +5,12 @@ import pytest
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.limits import ENTRY_WORK
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import TIMER_HANDLERS
-from deskraft.statemachine.spaces.spaces.model import Outage, SpaceRules, ZoneRules
+from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules, ZoneRules
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from scripts.tools.model.builders import HOUR, NOW_CELL
 from scripts.tools.small_limits import limited
@@ -101,6 +102,17 @@ def test_adjacent_bookings_all_move_within_the_work_budget(hours):
     assert (local_hours(office), told(office)) == (before, [])
     assert len(work) > 2 and max(work) < 1.1 * ENTRY_WORK
     assert_valid(office)
+
+
+@BOTH_WAYS
+def test_payment_moves_with_its_booking(office, hours):
+    assert office.set_rules(SpaceRules("hq", policy=Policy(passes_required=True, desks_by_hour=True))).ok
+    send_ok(office, AdjustPasses((Adjustment("grant", AccountKey("ann", "", "desk_hour"), Lot(60)),)), "root")
+    booking_id = office.booked(start=at(10)).id
+    update(office, hours)
+    booking, (due,) = office.state.bookings.by_id[booking_id], office.state.passes.payments[booking_id].dues
+    assert booking.start_cell != at(10)
+    assert (due.start_cell, due.end_cell) == (booking.start_cell, booking.end_cell)
 
 
 def test_each_further_change_keeps_the_local_times(office):

@@ -12,7 +12,8 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.statemachine.accounts.transfers import pricing, rules
 from deskraft.statemachine.accounts.users.model import AccountStatus
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.passes import advances, refunds
+from deskraft.statemachine.booking.passes import refunds
+from deskraft.statemachine.booking.passes.debts import debts_of
 from deskraft.statemachine.booking.passes.model import AccountKey, Paid, Payment
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS, Unit, in_units, is_per_date
@@ -83,4 +84,4 @@ def _with_groups_moved(state: State, giver_id: str, receiver_id: str) -> State:
 
 
 def _not_covered(trial: Transaction, user_id: str, unit: Unit) -> int:
-    return sum(advances.not_covered(trial.tables, trial.open(AccountKey(user_id, "", unit))).values())
+    return debts_of(trial.tables, trial.open(AccountKey(user_id, "", unit))).not_covered.total()

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections.abc import Iterator
 from datetime import date, datetime
+from zoneinfo import ZoneInfo
 
 from deskraft.api.core.local_time import zone_of
+from deskraft.node.space_past import periods_within
 from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH, renewal_before
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
 
 
@@ -14,8 +20,9 @@ class LedgerDates:
     """Finds the dates of ledger lines, as ordinals."""
 
     def __init__(self, state: State) -> None:
-        names = {space.timezone for space in state.spaces.by_id.values()} or {"UTC"}
-        self._zones = [zone_of(name) for name in names]
+        self._periods = set(_zone_periods(state))
+        self._edges = sorted({cell for since, until, _ in self._periods for cell in (since, until)})
+        self._zones: dict[int, list[ZoneInfo]] = {}  # By the number of edges that lie before the cell.
 
     def of(self, line: LedgerLine) -> int:
         """Return the booked date, the first date of a plan's month, or else the date of the line. Return 0 if the date is lost."""
@@ -26,8 +33,19 @@ class LedgerDates:
         return self.written_on(line)
 
     def written_on(self, line: LedgerLine) -> int:
-        """Return the date of the line's time in the westernmost space, by whose clock plans renew."""
-        return min(datetime.fromtimestamp(line.at_ms // 1000, zone).toordinal() for zone in self._zones)
+        """Return the date of the line's time in the space that was westernmost then, by whose clock plans renew."""
+        zones = self._zones_at(line.at_ms // CELL_MS)
+        return min(datetime.fromtimestamp(line.at_ms // 1000, zone).toordinal() for zone in zones)
+
+    def _zones_at(self, cell: int) -> list[ZoneInfo]:
+        """Return the spaces' time zones at a cell's start, or the first ones if there was no space yet."""
+        position = max(1, bisect_left(self._edges, cell))
+        if position not in self._zones:
+            names = {
+                name for since, until, name in self._periods if since <= self._edges[position - 1] < until
+            }
+            self._zones[position] = [zone_of(name) for name in names or {"UTC"}]
+        return self._zones[position]
 
     def _start_of_any_date_month(self, line: LedgerLine) -> int:
         """Such a line stores only its month's last date, and a renewal is written late after an outage."""
@@ -41,3 +59,12 @@ class LedgerDates:
             return earliest
         # A renewal on a month's last day may stand for a later day, such as the 31st.
         return max(earliest, min(written_on, renewal_before(renewal, LONGEST_MONTH)))
+
+
+def _zone_periods(state: State) -> Iterator[tuple[int, int, str]]:
+    """Yield the first cell, the end cell and the name of each time zone that a space has had."""
+    past = state.past
+    yield from ((row.since_cell, row.until_cell, row.timezone) for row in past.zones.rows.values())
+    for space in state.spaces.by_id.values():
+        earlier = ((row.until_cell, row.opening.timezone) for row in past.openings.of(space.id))
+        yield from periods_within(earlier, space.timezone, (past.zone_since(space.id), MAX_CELL))

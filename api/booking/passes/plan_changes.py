@@ -16,6 +16,7 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.passes import advances, plans
+from deskraft.statemachine.booking.passes.debts import debts_of
 from deskraft.statemachine.booking.passes.model import (
     LAST_DATE,
     AccountKey,
@@ -50,8 +51,8 @@ async def preview_change(
     plan = account.plan
     if plan is None or not advances.between(account, plan.renews_on, LAST_DATE):
         return PlanChangeView(items=[], count=0, not_covered=0, unit=key.unit)
-    promised = advances.promised(state, replace(account, plan=replace(plan, amount=amount)))
-    not_covered = advances.total(account, plan.renews_on, LAST_DATE) - sum(promised.values())
+    debts = debts_of(state, replace(account, plan=replace(plan, amount=amount)))
+    not_covered = sum(debt for day, debt in debts.not_covered.items() if day >= plan.renews_on)
     drawn: Counter[tuple[int, str, str, str]] = Counter()
     # Former members of a group, and the receiver of a hand-over, can hold such bookings too.
     async for payment in paced(list(state.passes.payments.values())):
@@ -94,7 +95,7 @@ def plan_warnings(state: State, command: PassCommand, line: LedgerLine) -> Itera
                 f"The first period ends on {last_day}. It is shorter than a month, but has the full amount."
             )
             yield PolicyWarningView("short-first-period", text, "", unit=unit)
-    amount = sum(advances.not_covered(state, _current(state, line.key, line.at_ms)).values())
+    amount = debts_of(state, _current(state, line.key, line.at_ms)).not_covered.total()
     if amount:
         text = (
             f"Booked {UNITS[unit].label}s that no plan covers: {in_units(unit, amount)}. "

@@ -87,7 +87,7 @@ def _refund_view(state: State, reading: ApplyContext, actor_id: str, booking: Bo
         if_cancelled,
         if_ended,
         expired,
-        not_covered=is_not_covered(state, passes),
+        not_covered=is_not_covered(state, booking, passes),
     )
 
 

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.reports.lost_settings import lacks_places
 from deskraft.api.booking.reports.utilisation import KIND, MAX_REPORT_DAYS, span_of
 from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.endpoint import SPACE, choice, day_parameter
@@ -64,13 +65,10 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
             "space_id", "is required for seats and zones, because their names are unique only within a space"
         )
     rooms = query.get("kind") == "room"
+    spans = [span_of(space, first, last, rooms=rooms) for space in spaces]
     with context.services.concurrency.report():
-        total, figures_by_key = await figures_of(
-            state,
-            context.services.replica.archive,
-            [span_of(space, first, last, rooms=rooms) for space in spaces],
-            by,
-        )
+        total, figures_by_key = await figures_of(state, context.services.replica.archive, spans, by)
+        is_incomplete = await lacks_places(state, spans)
     names = _names(state, spaces, first, last, by)
     if by == "seat":
         names = {key: name for key, name in names.items() if state.spaces.is_room(spaces[0].id, key) == rooms}
@@ -78,7 +76,9 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
     rows += [_row(key, key, figures_by_key[key]) for key in sorted(figures_by_key.keys() - names.keys())]
     if by == "group" and total.people_incomplete:  # An anonymised booking could have belonged to any group.
         rows = [replace(row, people_incomplete=True) for row in rows]
-    view = BookingReportView(space_id, first.isoformat(), last.isoformat(), by, _row("", "", total), rows)
+    view = BookingReportView(
+        space_id, first.isoformat(), last.isoformat(), by, _row("", "", total), rows, is_incomplete
+    )
     if wants_table(context):
         # Omit `fixed_days` when there are no fixed desks, so that existing consumers of the file see the same columns.
         columns = tuple(

@@ -14,6 +14,7 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.booking_report import PERIOD, chosen_spaces
 from deskraft.api.booking.reports.fees_tally import FeesTally
+from deskraft.api.booking.reports.lost_settings import lacks_flat_rates, lacks_places
 from deskraft.api.booking.reports.people_table import LANGUAGE, people_table
 from deskraft.api.booking.reports.people_tally import PeopleTally, Usage
 from deskraft.api.booking.reports.sales_tally import Sale, SalesTally
@@ -95,6 +96,7 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
         tally.charges_incomplete,
         has_sales,
         sales.is_incomplete,
+        await lacks_places(state, spans) or await lacks_flat_rates(state, spans),
     )
     if wants_table(context):
         return await people_table(context, view)

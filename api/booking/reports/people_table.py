@@ -70,6 +70,8 @@ async def people_table(context: RequestContext, view: PeopleReportView) -> web.R
         remarks.append(texts.get("admin.month.incomplete", "charges may be incomplete"))
     if view.sales_incomplete:
         remarks.append(texts.get("admin.month.salesIncomplete", "sales may be incomplete"))
+    if view.settings_incomplete:
+        remarks.append(texts.get("admin.settingsIncomplete", "settings may be incomplete"))
     cells = (_cells(context, row, "; ".join(remarks), texts, has_sales=view.has_sales) for row in view.rows)
     return await table_response(context, f"people-{view.first_date}-{view.last_date}", headings, cells)
 

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 from deskraft.api.booking.passes.ledger_dates import LedgerDates
 from deskraft.api.core.transport.pacing import paced
-from deskraft.node.leavers_in_reports import is_advance_held
-from deskraft.statemachine.booking.passes.advances import promised
-from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.passes.debts import debts_of
+from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine, PassAccount
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import MAX_LEDGER_LINES
 from deskraft.statemachine.state import State
@@ -50,7 +50,7 @@ class SalesTally:
             self.is_incomplete = dates.written_on(next(iter(passes.ledger.values()))) >= days.start
         # Both are copied before the first await, because a renewal changes them together.
         lines: list[LedgerLine] = list(dict.values(passes.ledger))
-        accounts = passes.accounts.copy()
+        accounts = list(passes.accounts.values())
         advanced: dict[Buyer, Counter[int]] = defaultdict(Counter)
         notes = await _notes_of_later_plans(lines)
         async for line in paced(lines):
@@ -59,7 +59,7 @@ class SalesTally:
             if line.carried and dates.written_on(line) >= days.start:
                 self.is_incomplete = True
             day = dates.of(line)
-            if day not in days or is_advance_held(self._state, line):
+            if day not in days:
                 continue
             if line.kind == "advanced":
                 advanced[line.key, line.group_name][day] += line.amount
@@ -67,10 +67,21 @@ class SalesTally:
                 self.by_buyer[line.key, line.group_name].append(
                     _sale_of(line, day, line.reason or notes.get(line.number, ""))
                 )
+        # The ledger has the advances of all time. An account knows which of its recent ones are not owed.
+        async for account in paced(accounts):
+            if account.advances and (amounts := advanced.get(_buyer_of(account))):
+                amounts.subtract({advance.day: advance.amount for advance in account.advances})
+                amounts.update(debts_of(self._state, account).not_covered)
         async for (key, group_name), amounts in paced(advanced.items()):
-            covered = promised(self._state, accounts[key]) if key in accounts else {}
-            for day, amount in (amounts - Counter(covered)).items():
+            for day, amount in (+amounts).items():
                 self.by_buyer[key, group_name].append(Sale(day, "not_covered", key.unit, amount))
+
+
+def _buyer_of(account: PassAccount) -> Buyer:
+    """Return the key and the name that the account's lines have in the ledger."""
+    if account.former_group is None:
+        return account.key, ""
+    return AccountKey(ERASED, account.former_group.id, account.key.unit), account.former_group.name
 
 
 async def _notes_of_later_plans(lines: list[LedgerLine]) -> dict[int, str]:

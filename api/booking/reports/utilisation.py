@@ -12,6 +12,7 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.reports.lost_settings import lacks_places
 from deskraft.api.booking.reports.utilisation_tally import HOURS, Count, Tally, tally_of
 from deskraft.api.core.local_time import first_instant, zone_of
 from deskraft.api.core.problems import ApiError, parameter_error
@@ -114,6 +115,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
         total.taken_minutes,
         total.open_minutes,
         rows,
+        await lacks_places(state, [span_of(space, first, last) for space in spaces]),
     )
     if wants_table(context):
         names = OccupancyRowView.__struct_fields__

@@ -10,7 +10,7 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
-from deskraft.statemachine.booking.passes import advances, bills
+from deskraft.statemachine.booking.passes import bills, debts
 from deskraft.statemachine.booking.passes.dues import amounts, difference
 from deskraft.statemachine.booking.passes.model import NEVER_MS, PAID_ELSEWHERE, Paid
 from deskraft.statemachine.booking.passes.units import in_units
@@ -107,8 +107,7 @@ def _paid(state: State, booking: Booking) -> PaidView | None:
     amount = sum(paid.lot.amount for paid in passes)
     expires_ms = min(paid.lot.expires_ms for paid in passes)
     expires_at = None if expires_ms == NEVER_MS else instant_of_ms(expires_ms)
-    is_owed = is_not_covered(state, passes) and not is_waived(state, booking)
-    return PaidView(unit, in_units(unit, amount), expires_at, is_owed)
+    return PaidView(unit, in_units(unit, amount), expires_at, is_not_covered(state, booking, passes))
 
 
 def _will_cost(state: State, booking: Booking) -> ComingCostView | None:
@@ -122,13 +121,14 @@ def _will_cost(state: State, booking: Booking) -> ComingCostView | None:
     )
 
 
-def is_not_covered(state: State, passes: list[Paid]) -> bool:
-    """Return whether some of these passes were drawn for a date that no plan pays for in full."""
-    return any(paid.lot.drawn and _is_not_covered(state, paid) for paid in passes)
+def is_not_covered(state: State, booking: Booking, passes: list[Paid]) -> bool:
+    """Return whether some of a booking's passes were drawn for a date that no plan or flat rate pays in full."""
+    is_owed = any(paid.lot.drawn and _is_not_covered(state, paid) for paid in passes)
+    return is_owed and not is_waived(state, booking)
 
 
 def _is_not_covered(state: State, drawn: Paid) -> bool:
     account = state.passes.accounts.get(state.passes.key_of_source(drawn))
     if account is None or account.number != drawn.account_number:
         return False  # The account is deleted, so only the ledger shows what the plan has paid.
-    return not advances.is_covered(state, account, drawn.day)
+    return not debts.is_covered(state, account, drawn.day)

@@ -62,7 +62,7 @@ SHARES = (
         _OWN_TESTS + "test_blocked_follower_is_evicted_at_follower_limit",
     ),
     Share(
-        "MAX_LEDGER_LINES MAX_LEDGER_LINES_PER_HOLDER",
+        "MAX_LEDGER_LINES MAX_LEDGER_LINES_PER_HOLDER MAX_LEDGER_LINES_PER_GROUP",
         "A user's refunds are netted against their charges before old lines are added together",
         "Kept, as a record",
         _OWN_TESTS + "test_ledger_lines_of_one_account_do_not_evict_other_lines",

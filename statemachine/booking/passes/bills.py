@@ -86,6 +86,9 @@ def after_change(
     forfeited = principles.lost_time_costs_nothing(intersection(payment.dues, payment.forfeited), lost)
     dues = union(forfeited, binding, wanted)
     dues = _cap_unchecked_change(tables, before, want, dues, waits=waits)
+    is_kept_whole = tables.version >= gates.PREPAID_FOLLOWS_FREE_MOVE and not (waits or binding or forfeited)
+    if is_kept_whole and isinstance(want, BookSeat):
+        dues = _prepaid_on_free_seat(tables, before, want) or dues
     if not waits:
         given_up = within(difference(binding, wanted), principles.next_cell(context.now_ms))
         forfeited = union(forfeited, given_up)
@@ -112,6 +115,21 @@ def _dues_of_move(
     if tables.version < gates.LOSS_RECORDED:
         return charge_replay.without_past_loss(dues, lost, principles.next_cell(now_ms))
     return principles.lost_time_costs_nothing(dues, lost_time.elapsed(lost, now_ms))
+
+
+def _prepaid_on_free_seat(tables: Tables, before: Booking, want: BookSeat) -> Dues:
+    """Return the time that an imported payment covers after a move to a seat that costs no pass.
+
+    The booking needs that payment again if its owner's flat rate ends.
+    """
+    prepaid = [paid for paid in payment_of(tables, before).paid if paid.account_number == PAID_ELSEWHERE]
+    if not prepaid:
+        return ()
+    tariff = prices.Tariff(tables, before.user_id, want.space_id, before)
+    unit = tariff.unit_if_charged(want.seat_id)
+    amount = sum(paid.lot.amount for paid in prepaid if paid.key.unit == unit)
+    dues = () if tariff.unit_of(want.seat_id) else prices.price(tables, unit, want)
+    return dues[:amount] if is_per_date(unit) else within(dues, 0, want.start_cell + amount // CELL_MINUTES)
 
 
 def _cap_unchecked_change(

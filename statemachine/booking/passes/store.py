@@ -28,6 +28,7 @@ from deskraft.statemachine.limits import (
     LEDGER_LINES_EXAMINED,
     LEDGER_SALES_SPARED,
     MAX_LEDGER_LINES,
+    MAX_LEDGER_LINES_PER_GROUP,
     MAX_LEDGER_LINES_PER_HOLDER,
     MAX_PASS_ACCOUNTS,
 )
@@ -157,11 +158,18 @@ class PassStore:
         lists = (self.hourly_days.get(hourly_day, ()) for hourly_day in _hourly_days(user_id, dues))
         return list(dict.fromkeys(chain.from_iterable(lists)))
 
-    def add_line(self, line: LedgerLine, *, carry: bool = False, sales_from_ms: int = NEVER_MS) -> int:
+    def add_line(
+        self,
+        line: LedgerLine,
+        *,
+        carry: bool = False,
+        sales_from_ms: int = NEVER_MS,
+        large_groups: bool = True,
+    ) -> int:
         """Append a line to the ledger, and make room if a size limit is exceeded. Return the number of old lines examined.
 
         With `carry`, old lines are added together instead of deleted. Sales since `sales_from_ms` are added
-        together last.
+        together last. Without `large_groups`, a group has only as many lines as a user.
         """
         self.ledger[line.number] = line
         self.count = max(self.count, line.number)
@@ -173,7 +181,10 @@ class PassStore:
             self.refunds_of.setdefault(holder, {})[line.number] = None
         examined = 0
         for holder in holders:
-            if len(self.lines_of.get(holder, ())) > MAX_LEDGER_LINES_PER_HOLDER:
+            most = (
+                MAX_LEDGER_LINES_PER_GROUP if large_groups and not holder[0] else MAX_LEDGER_LINES_PER_HOLDER
+            )
+            if len(self.lines_of.get(holder, ())) > most:
                 lists = [self.lines_of[holder]]
                 examined += self._evict(lists, (holders[-1], holder), sales_from_ms, carry=carry)
         if len(self.ledger) > MAX_LEDGER_LINES:

@@ -93,6 +93,16 @@ class PastOpening(Record, frozen=True):
     opening: Opening
 
 
+class PastZone(Record, frozen=True):
+    """The time zone that a space had from `since_cell` on, before it was first booked, or until it was deleted."""
+
+    number: int
+    space_id: str
+    since_cell: int
+    until_cell: int
+    timezone: str
+
+
 class PastSeat(Record, frozen=True):
     """A seat's earlier state, or None if the seat did not exist. `label` outlives a deleted seat."""
 

@@ -3,7 +3,8 @@
 A report combines a user's terms with a space's pricing. So a change of either adds one row, however many flat
 rates it begins or ends. Without a row, today's settings also stand for the past.
 
-A space that was never booked is still being set up, so its earlier hours and seats are not stored.
+A space that was never booked is still being set up, so its earlier hours and seats are not stored. Its
+time zone is, because the westernmost space dates all sales.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import ERASED
@@ -22,6 +24,7 @@ from deskraft.statemachine.booking.past.model import (
     PastPricing,
     PastSeat,
     PastTerms,
+    PastZone,
     SeatState,
     Terms,
 )
@@ -48,6 +51,10 @@ def record(tables: Tables, context: ApplyContext) -> None:
             if not tables.never_booked.has_space(space_id):
                 _record_opening(tables, space_id, cell)
                 _record_seats(tables, space_id, changed_seats.get(space_id, []), cell)
+            elif (before := replaced.spaces.get(space_id)) and before.timezone != tables.spaces.by_id[
+                space_id
+            ].timezone:
+                keep_zone(tables, before)
     user_ids = dict.fromkeys([*replaced.users, *replaced.statuses, *replaced.limits, *replaced.deactivated])
     tables.meter.copy(len(user_ids))
     if not tables.past.priced_in:
@@ -189,6 +196,13 @@ def seat_state_of(details: SeatDetails | None, *, is_listed: bool) -> SeatState 
         return SeatState(retired=False, is_room=False, zone="", outages=()) if is_listed else None
     outages = tuple((outage.start_cell, outage.end_cell) for outage in details.outages)
     return SeatState(details.retired, details.kind == "room", details.zone, outages)
+
+
+def keep_zone(tables: Tables, space: Space) -> None:
+    """Store the time zone that a space which was never booked has had until now."""
+    zones, since_cell, cell = tables.past.zones, tables.past.zone_since(space.id), tables.now_ms // CELL_MS
+    if tables.version >= gates.UNBOOKED_ZONES_KEPT and since_cell < cell:
+        zones.add(PastZone(zones.next_number, space.id, since_cell, cell, space.timezone))
 
 
 def _record_pricing(tables: Tables, space_id: str, cell: int) -> None:

@@ -21,13 +21,14 @@ from deskraft.statemachine.booking.past.model import (
     PastPricing,
     PastSeat,
     PastTerms,
+    PastZone,
     Pricing,
 )
 from deskraft.statemachine.limits import MAX_PAST_ROWS, MAX_PAST_ROWS_EACH, MAX_PAST_SPACE_ROWS
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules
 from deskraft.statemachine.spaces.spaces.overrides import passes_choice
 
-Row = TypeVar("Row", PastTerms, PastPricing, PastOpening, PastSeat)
+Row = TypeVar("Row", PastTerms, PastPricing, PastOpening, PastSeat, PastZone)
 
 
 class Replaced:
@@ -93,6 +94,18 @@ class Log(Generic[Row]):
         """Return a subject's rows, oldest first."""
         return self._by_subject.get(subject, ())
 
+    def oldest_after_eviction(self, subject: Hashable) -> list[Row]:
+        """Return the oldest row of the subject and of the whole log, each if its limit may have evicted older ones."""
+        rows = self.of(subject)
+        oldest = [rows[0]] if len(rows) >= MAX_PAST_ROWS_EACH else []
+        if len(self.rows) >= self._most:
+            oldest.append(next(iter(self.rows.values())))
+        return oldest
+
+    def subjects(self) -> list[Hashable]:
+        """Return the subjects that have rows."""
+        return list(self._by_subject)
+
     def add(self, row: Row) -> Row | None:
         """Append a row, and return the row that this evicts."""
         self.rows[row.number] = row
@@ -152,12 +165,18 @@ class PastStore:
         self.pricings = Log[PastPricing](attrgetter("space_id"), MAX_PAST_SPACE_ROWS)
         self.openings = Log[PastOpening](attrgetter("space_id"), MAX_PAST_SPACE_ROWS)
         self.seats = Log[PastSeat](attrgetter("space_id", "seat_id"), MAX_PAST_ROWS)
+        self.zones = Log[PastZone](attrgetter("space_id"), MAX_PAST_SPACE_ROWS)
         self.terms_since: dict[str, int] = {}  # The cell of the last change of each user's terms.
         self.created: dict[str, int] = {}  # The cell in which each space was created, where that is known.
         self.swept = 0  # The number of the last terms that the running retention sweep has examined.
         # Derived: for each group, how many current and earlier pricings of each space name it.
         self.priced_in: dict[str, Counter[str]] = {}
         self.seat_ids: dict[str, set[str]] = {}  # Derived: the seats that have earlier states, by space.
+
+    def zone_since(self, space_id: str) -> int:
+        """Return the cell from which a space has the first of its time zones that `zones` does not hold."""
+        rows = self.zones.of(space_id)
+        return max(self.created.get(space_id, 0), rows[-1].until_cell if rows else 0)
 
     def note_rules(self, space_id: str, before: SpaceRules | None, after: SpaceRules | None) -> None:
         """Follow a change of a space's rules."""

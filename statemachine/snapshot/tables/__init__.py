@@ -37,7 +37,7 @@ _SNAPSHOT_ORDER = """
     held_rows departures
     address_review
     past_terms terms_since past_terms_swept past_pricings past_openings past_seats spaces_created
-    to_reprice flat_rate_reviews
+    to_reprice flat_rate_reviews past_zones
 """
 
 # A declared table that the order omits fails here, so that no snapshot can lack it.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.users.model import ERASED
-from deskraft.statemachine.booking.past.model import PastOpening, PastPricing, PastSeat, PastTerms
+from deskraft.statemachine.booking.past.model import PastOpening, PastPricing, PastSeat, PastTerms, PastZone
 from deskraft.statemachine.snapshot.frames import require
 from deskraft.statemachine.snapshot.personal_data import NOT_PERSONAL, Erasure, NotExported, PersonalData
 from deskraft.statemachine.snapshot.tables.registry import table
@@ -77,3 +77,9 @@ def _load_creation(tables: Tables, row: tuple[str, int]) -> None:
     space_id, cell = row
     require(space_id in tables.spaces.by_id, "creation of an unknown space")
     tables.past.created[space_id] = cell
+
+
+@table("past_zones", PastZone, lambda tables, _: listed(tables.past.zones.rows.values()), NOT_PERSONAL)
+def _load_zone(tables: Tables, row: PastZone) -> None:
+    require(row.number >= tables.past.zones.next_number, "earlier time zones out of order")
+    tables.past.zones.add(row)

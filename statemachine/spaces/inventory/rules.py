@@ -16,6 +16,7 @@ from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.lost_time import record_losses
+from deskraft.statemachine.booking.past.recording import keep_zone
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.limits import MAX_CELL, MAX_SEATS_PER_SPACE
@@ -139,6 +140,7 @@ def delete_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         mail_text for mail_text in tables.notifications.texts.values() if mail_text.space_id == space.id
     ]:
         tables.notifications.put_text(replace(text, subject="", opening=""))
+    keep_zone(tables, space)
     tables.drop_space(space.id)
     return Outcome(
         "ok",

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.sso.model import Claims, LinkIdentity, ProviderLogIn
+from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy, SetLimits
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.policies import policy_for
@@ -12,6 +14,7 @@ from deskraft.statemachine.limits import MAX_PAST_ROWS_EACH, PAST_SWEEP_STEP
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy, SpaceRules
 from deskraft.statemachine.spaces.spaces.overrides import stored_form
+from scripts.tools.benchmarks.worst.accounts import PROVIDER
 from scripts.tools.model.builders import DAY_MS, new_space
 from tests.statemachine.support.offices import StaffedOffice
 from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_as, upgraded
@@ -91,3 +94,18 @@ def test_creation_of_a_space_is_stored_from_rules_version_11(version, is_stored)
     assert send_as(world, CreateSpace(new_space("annex"))).ok
     assert upgraded(world).state.past.created.get("annex") == (world.now_ms // CELL_MS if is_stored else None)
     assert_valid_and_restorable(world)
+
+
+def test_flat_rate_pauses_while_a_provider_has_deactivated_its_member():
+    world, provider = StaffedOffice(), replace(PROVIDER, required_group="staff", admin_group="")
+    claims = Claims(provider.id, provider.issuer, "ann", "", "ann", "ann", "", ("staff",))
+    assert world.do(PutProvider(provider), session="s-root").ok
+    assert world.do(LinkIdentity("link", claims), session="s-ann").ok
+    set_limits(world, FLAT)
+    began = world.now_ms // CELL_MS
+    for groups in (), ("staff",):
+        world.now_ms += CELL_MS
+        world.do(ProviderLogIn(f"flow{len(groups)}", replace(claims, groups=groups), "new", "s-new", DAY_MS))
+    past = world.state.past
+    assert [row.until_cell for row in past.terms.of("ann")] == [began + 1]
+    assert past.terms_since["ann"] == began + 2

@@ -1,21 +1,35 @@
-"""Tests of the new price at a booking's start and in a hand-over, which rules version 12 introduced."""
+"""Tests of the rules of version 12 that bill each hour once: new prices, and what Month's end is read from."""
 
 from __future__ import annotations
+
+from datetime import date
 
 import pytest
 
 from deskraft.statemachine import budget
+from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.groups.model import PutGroup
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.accounts.users.model import AccountStatus
+from deskraft.statemachine.booking.passes.model import (
+    AccountKey,
+    Adjustment,
+    AdjustPasses,
+    Lot,
+    MonthlyPlan,
+    PassAccount,
+)
 from deskraft.statemachine.booking.repricing import reviews
 from deskraft.statemachine.booking.series.model import CancelSeries
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
+from deskraft.statemachine.spaces.inventory.model import DeleteSpace
+from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy, SpaceRules
 from deskraft.statemachine.state import restore
-from scripts.tools.model.builders import FREE_CELL
+from scripts.tools.model.builders import FREE_CELL, new_space
+from scripts.tools.small_limits import limited
 from tests.statemachine.support.meetings import weekly_meeting
-from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_ok, upgraded
+from tests.statemachine.support.worlds import LIMITS, assert_valid_and_restorable, drain, send_ok, upgraded
 
 
 def office(version):
@@ -102,3 +116,34 @@ def test_refund_names_the_giver_who_paid_from_rules_version_12(version, named):
     assert world.cancel("new1", user="bob").ok
     *_, charge, refund = world.state.passes.ledger.values()
     assert (charge.user_id, refund.user_id) == ("ann", named)
+
+
+@pytest.mark.parametrize(("version", "months_sold"), [(11, 1), (12, 0)])
+def test_deleting_a_blocked_subscriber_sells_no_month_from_rules_version_12(version, months_sold):
+    world = office(version)
+    plan = MonthlyPlan(5, 1, 0, renews_on=date(2020, 1, 1).toordinal(), renews_ms=1, paused=True)
+    world.state.passes.put_account(PassAccount(AccountKey("ann", "", "day"), 1, plan=plan))
+    world.state.accounts.put_account_status(AccountStatus("ann", blocked_at_ms=1))
+    send_ok(world, DeleteAccount("ann"), "root")
+    assert sum(line.kind == "granted" for line in world.state.passes.ledger.values()) == months_sold
+
+
+@pytest.mark.parametrize(("version", "lines"), [(11, 2), (12, 4)])
+def test_group_has_a_larger_ledger_than_a_user_from_rules_version_12(version, lines):
+    world = office(version)
+    send_ok(world, PutGroup("team", "Team", new=True), "root")
+    with limited({LIMITS + "MAX_LEDGER_LINES_PER_HOLDER": 2, LIMITS + "MAX_LEDGER_LINES_PER_GROUP": 4}):
+        for holder in [("ann", ""), ("", "team")] * 6:
+            send_ok(world, AdjustPasses((Adjustment("grant", AccountKey(*holder, "day"), Lot(1)),)), "root")
+        assert_valid_and_restorable(world)
+    assert [len(numbers) for numbers in world.state.passes.lines_of.values()] == [2, lines]
+
+
+@pytest.mark.parametrize(("version", "rows"), [(11, 0), (12, 1)])
+def test_time_zone_of_a_deleted_space_is_kept_from_rules_version_12(version, rows):
+    world = office(version)
+    send_ok(world, CreateSpace(new_space("west")), "root")
+    world.now_ms += CELL_MS
+    send_ok(world, DeleteSpace("west", world.state.spaces.by_id["west"].revision), "root")
+    assert len(world.state.past.zones.rows) == rows
+    assert_valid_and_restorable(world)

@@ -144,6 +144,7 @@ function show(container, parameters) {
         report,
         report.charges_incomplete && el("p", { class: "warn", text: t("month.incomplete") }),
         report.sales_incomplete && el("p", { class: "warn", text: t("month.salesIncomplete") }),
+        report.settings_incomplete && el("p", { class: "warn", text: t("settingsIncomplete") }),
         report.has_sales === false && el("p", { class: "note", text: t("month.noSales") }),
         report.rows.length
           ? [table(report), el("p", { class: "note", text: t("month.hint") })]

@@ -1,6 +1,7 @@
 // The dialogs that hand one account's bookings, fixed desks, passes and groups over to another account.
 
 import { el } from "../../lib/dom.js";
+import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { spaceName } from "../../lib/spaces.js";
@@ -34,6 +35,17 @@ const clashText = (login, { space_id: spaceId, label, date, is_fixed: isFixed })
     date: dayName(date),
   });
 
+/** State who will pay for the bookings in one unit. */
+function costLines(cost, names) {
+  const line = (key, amount, look) =>
+    amount > 0 && el("p", { class: look, text: t(key, { ...names, amount: amountText(amount, cost.unit) }) });
+  return [
+    line("transfer.receiverPays", cost.receiver, "note"),
+    line("transfer.giverPays", cost.giver, "note"),
+    line("transfer.notCovered", cost.not_covered, "warn"),
+  ];
+}
+
 /** Ask who receives the user's holdings, show a preview, and hand them over. */
 export async function transfer(who) {
   const path = `/api/v1/admin/users/${encodeURIComponent(who.id)}/transfer`;
@@ -60,6 +72,7 @@ export async function transfer(who) {
     content: [
       items.length ? el("ul", {}, items) : el("p", { text: t("transfer.nothing") }),
       preview.bookings > 0 && el("p", { text: t("transfer.hint") }),
+      ...preview.costs.flatMap((cost) => costLines(cost, { name: nameOf(who), login: preview.to })),
       preview.staying > 0 &&
         el("p", { class: "warn", text: t("transfer.staying", { number: preview.staying }) }),
       ...preview.clashes.map((clash) => el("p", { class: "warn", text: clashText(preview.to, clash) })),

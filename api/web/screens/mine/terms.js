@@ -61,13 +61,17 @@ function bookingDeadlineText(booking) {
   return isEarlier ? deadlineText(coming, startsAt, { isRequest: true }) : deadlineText(present, startsAt);
 }
 
+function costText({ paid, will_cost: coming }) {
+  if (coming?.amount === 0) return translate("terms.willBeRefunded");
+  if (coming) return translate("terms.willCost", { amount: amountText(coming.amount, coming.unit) });
+  const key = paid?.not_covered ? "terms.notCovered" : "terms.paid";
+  return paid && translate(key, { amount: amountText(paid.amount, paid.unit) });
+}
+
 /** Return the texts that state a booking's cost and deadline, if it has any. Neither concerns an attendee. */
 export function termsOf(booking) {
   if (booking.organiser) return [];
-  const { paid } = booking;
-  const key = paid?.not_covered ? "terms.notCovered" : "terms.paid";
-  const cost = paid && translate(key, { amount: amountText(paid.amount, paid.unit) });
-  return [cost, bookingDeadlineText(booking)].filter(Boolean);
+  return [costText(booking), bookingDeadlineText(booking)].filter(Boolean);
 }
 
 /**

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints
+from deskraft.client.cli.pass_amounts import amount_text
 from deskraft.client.cli.people import find_user_id
 
 if TYPE_CHECKING:
@@ -39,6 +40,13 @@ def _preview(who: str, holdings: HoldingsView) -> str:
         f"{holdings.to} already has {clash.label} in {clash.space_id} on {clash.date}, and will hold both desks."
         for clash in holdings.clashes
     ]
+    for cost in holdings.costs:
+        shares = {
+            f"{holdings.to} pays with passes": cost.receiver,
+            f"{holdings.to} has too few passes, so {who} or their group still pays": cost.giver,
+            f"{holdings.to} will be invoiced, as not covered": cost.not_covered,
+        }
+        lines += [f"{text}: {amount_text(amount, cost.unit)}." for text, amount in shares.items() if amount]
     return "\n".join(lines)
 
 

@@ -11,6 +11,7 @@ import click
 from rich.console import RenderableType
 
 from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.commands.booking.reports import SETTINGS_INCOMPLETE
 from deskraft.client.cli.pass_amounts import amount_text
 from deskraft.client.models import PeopleReport, PersonUsage, Usage
 from deskraft.wire.people_report import SOLD_FIELDS, SaleView
@@ -53,6 +54,7 @@ def _hint(report: PeopleReport) -> str:
     hints = {
         INCOMPLETE: report.charges_incomplete,
         SALES_INCOMPLETE: report.sales_incomplete,
+        SETTINGS_INCOMPLETE: report.settings_incomplete,
         NO_SALES: report.space_id and not report.has_sales,
     }
     return "\n".join(text for text, applies in hints.items() if applies)

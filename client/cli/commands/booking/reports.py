@@ -16,6 +16,10 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 DEFAULT_DAYS = 30
+SETTINGS_INCOMPLETE = (
+    "Figures may be wrong: a seat, person or space has changed so often "
+    "that its settings of that time are no longer stored."
+)
 INCOMPLETE = "+: incomplete. Anonymised bookings count as bookings and time, but not as people."
 WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 SHADES = " ░▒▓█"
@@ -95,10 +99,12 @@ def report(
         with context.saving(path):
             path.write_bytes(result)
         terminal.echo(f"Wrote {path}.")
-    elif isinstance(result, BookingReport):
-        context.show(result, *_bookings(result))
+        return
+    hint = SETTINGS_INCOMPLETE if result.settings_incomplete else ""
+    if isinstance(result, BookingReport):
+        context.show(result, *_bookings(result), hint=hint)
     else:
-        context.show(result, *(_heat(result) if kind == "weekday-hour" else _rows(result)))
+        context.show(result, *(_heat(result) if kind == "weekday-hour" else _rows(result)), hint=hint)
 
 
 def _rows(answer: Occupancy) -> list[RenderableType]:

@@ -29,13 +29,14 @@ from deskraft.statemachine.booking.passes.model import (
     StopPlan,
 )
 from deskraft.statemachine.booking.passes.units import UNITS, desk_unit
+from deskraft.statemachine.booking.repricing.model import FlatRateReview
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Outage, ReviseSpace, SeatDetails
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
-from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE
+from deskraft.statemachine.store.timers import LOT_DUE, PRICE_DUE, REFUND_DUE, REVIEW_DUE
 from scripts.tools.benchmarks.worst.office import (
     EMPTY_DAY,
     GENEROUS,
@@ -64,11 +65,12 @@ def fill(office: Office) -> None:
         passes.put_account(PassAccount(key, number, granted=1, lots=(Lot(1),)))
     count = office.size.table(limits.MAX_LEDGER_LINES)
     own = office.size.table(limits.MAX_LEDGER_LINES_PER_HOLDER)
+    shared = office.size.table(limits.MAX_LEDGER_LINES_PER_GROUP)
     for number in range(1, count + 1):
-        key = TEAM if number > count - own else keys[number % len(keys)]
-        passes.add_line(
-            LedgerLine(number, office.now_ms, key, "spent", -1, 1, 0, key.user_id or MEMBER, "b0", SPACE, 1)
-        )
+        key = keys[number % len(keys)]
+        user_id = MEMBER if number > count - own else key.user_id
+        key = TEAM if number > count - shared else key
+        passes.add_line(LedgerLine(number, office.now_ms, key, "spent", -1, 1, 0, user_id, "b0", SPACE, 1))
 
 
 def pay_for_a_week(office: Office, booking_id: str) -> None:
@@ -226,6 +228,24 @@ def _refund_lost_time(office: Office) -> None:
     for item in series.items:
         state.passes.put_payment(replace(state.passes.payments[item.booking_id], affected_ms=office.now_ms))
         state.timers.set(REFUND_DUE + item.booking_id, office.now_ms)
+
+
+@timer(REVIEW_DUE, "a space's flat rates have changed")
+def _review_flat_rates(office: Office) -> None:
+    state = office.state
+    state.reviews.put(
+        FlatRateReview(1, office.now_ms, office.now_ms, len(state.bookings.ids), space_id=SPACE)
+    )
+
+
+@timer(PRICE_DUE, "free bookings begin after a flat rate's end")
+def _reprice(office: Office) -> None:
+    state, series = office.state, _drawn_series(office)
+    office.prepare(series, REGULAR)
+    for item in series.items:
+        state.passes.drop_payment(item.booking_id)
+        state.bookings.mark_for_repricing(state.bookings.by_id[item.booking_id])
+        state.timers.set(PRICE_DUE + item.booking_id, office.now_ms)
 
 
 @command(ReviseSpace, "records the lost time of every seat")

@@ -489,8 +489,15 @@ async def test_repeated_moves_and_cancellations_cannot_evict_charges_from_ledger
     assert totals == Counter({None: 9, office.day(1): -1})
 
 
-@pytest.mark.parametrize("limit", ["MAX_LEDGER_LINES_PER_HOLDER", "MAX_LEDGER_LINES"])
-@pytest.mark.parametrize("holder", [{}, {"group_id": "team"}])
+@pytest.mark.parametrize(
+    ("limit", "holder"),
+    [
+        ("MAX_LEDGER_LINES_PER_HOLDER", {}),
+        ("MAX_LEDGER_LINES_PER_GROUP", {"group_id": "team"}),
+        ("MAX_LEDGER_LINES", {}),
+        ("MAX_LEDGER_LINES", {"group_id": "team"}),
+    ],
+)
 async def test_full_ledger_adds_old_charges_together_and_still_sums_to_balance(
     office: PassOffice, monkeypatch, limit: str, holder: dict[str, str]
 ) -> None:

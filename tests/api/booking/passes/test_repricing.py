@@ -69,7 +69,8 @@ async def test_flat_rate_refunds_what_a_stopped_plan_had_drawn(office, flat_rate
     await office.go_to(2, 10)
     await flat_rate(office, on=True)
     await office.post(f"{PASSES}/stop-plan", {"user_id": office.alice_id, "unit": "desk_hour"}, status=201)
-    assert await will_cost(office, later) == 0
+    assert (await will_cost(office, later), (await office.get(later))["paid"].get("not_covered")) == (0, None)
+    assert (await billed(office, 2, 9), await balances(office, "not_covered")) == ({"alice": (8, 0)}, {})
     await office.go_to(6, 10)
     assert await billed(office, 2, 9) == await balances(office, "not_covered") == {}
     assert await billed(office, 0, 1) == {"alice": (2, 0)}
@@ -161,3 +162,16 @@ async def test_two_desks_on_one_date_cost_one_desk_day(office):
     await by_own_limits(office, on=False)
     await office.go_to(3, 9)
     assert await billed(office, 0, 5, "day") == {"alice": (1, 1)}
+
+
+@pytest.mark.parametrize(("slots", "expected"), [(2, {}), (3, {"alice": (1, 1)})])
+async def test_imported_payment_follows_a_move_under_a_flat_rate(office, slots, expected):
+    await by_own_limits(office, on=True)
+    table = f"space,seat,starts,ends,login\nhq,A1,{office.day(2)} 10:00,{office.day(2)} 12:00,alice"
+    await import_table(office.node, "bookings", table, paid=True)
+    (booking,) = (await office.get("/api/v1/bookings"))["items"]
+    move = {"starts_at": office.place(3)["starts_at"], "slots": slots}
+    await office.post(f"/api/v1/bookings/{booking['id']}/move", move, office.alice)
+    await by_own_limits(office, on=False)
+    await office.go_to(3, 11)
+    assert await billed(office, 0, 5) == expected

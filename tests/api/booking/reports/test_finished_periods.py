@@ -2,6 +2,7 @@
 
 import pytest
 
+from deskraft.statemachine.booking.past import store as past_store
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import encode_batch
 from tests.api.support.accounts import erase_account
@@ -13,6 +14,7 @@ from tests.api.support.spaces import create_space
 REPORTS = "/api/v1/admin/reports"
 NOVEMBER = "from=2026-11-01&to=2026-11-30"
 DECEMBER = "from=2026-12-01&to=2026-12-31"
+WEST = "/api/v1/admin/spaces/s"
 FLAT = {"passes_required": False}
 TEAM_IS_FLAT = [{"group": "team", "policy": FLAT}]
 WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
@@ -283,3 +285,69 @@ async def test_first_month_of_a_later_plan_has_its_note(office, payer):
         (payer, "paid"),
         (payer, None),
     ]
+
+
+async def packs_sold(office):
+    reports = [await office.get(f"{REPORTS}/people?{month}", office.admin) for month in (NOVEMBER, DECEMBER)]
+    return [report["total"]["pack_days"] for report in reports]
+
+
+@pytest.mark.parametrize("is_booked", [False, True])
+async def test_sale_keeps_its_month_when_a_space_is_added_or_moved(office, is_booked):
+    await go_to(office, 9, 9)  # It is 1 December in New York, the westernmost space, but not in Honolulu.
+    await office.grant(1)
+    await create_space(office.node, "Pacific/Honolulu")
+    assert await packs_sold(office) == [0, 1]
+    await go_to(office, 9, 10)
+    await office.grant(10)
+    if is_booked:
+        place = {"space_id": "s", "seat_id": "S1", "starts_at": f"{office.day(10)}T10:00:00-10:00"}
+        booking = await office.post("/api/v1/bookings", place, status=201)
+        await office.post(f"/api/v1/bookings/{booking['id']}/cancel")
+    await go_to(office, 9, 11)
+    assert (await office.node.patch(WEST, {"timezone": "Europe/Berlin"}, office.admin)).ok
+    await go_to(office, 9, 12)
+    await office.grant(100)
+    assert await packs_sold(office) == [10, 101]
+
+
+async def test_sale_keeps_its_month_when_the_westernmost_space_is_deleted(office):
+    await create_space(office.node, "Pacific/Honolulu")
+    await go_to(office, 9, 9)
+    await office.grant(1)
+    assert (await office.node.delete(WEST, office.admin)).ok
+    assert await packs_sold(office) == [1, 0]
+
+
+async def toggle_flat_rate(office, on):
+    await act_on_alice(office, "limits", {"policies": [{"space_id": "hq", "policy": FLAT}] if on else []})
+
+
+CHANGES = {
+    "person": toggle_flat_rate,
+    "pricing": lambda office, on: office.set(group_policies=TEAM_IS_FLAT if on else []),
+    "hours": lambda office, on: change_space(
+        office, "", {"hours": {"sun": {"opens": "08:00", "closes": "21:00" if on else "20:00"}}}
+    ),
+    "seat": lambda office, on: change_space(office, "/seats/A2", {"zone": "quiet" if on else "loud"}),
+}
+
+
+@pytest.mark.parametrize("subject", CHANGES)
+async def test_report_is_marked_once_settings_of_its_dates_are_evicted(office, monkeypatch, subject):
+    async def marks(month):
+        paths = (f"{REPORTS}/{name}?space_id=hq&{month}" for name in ("people", "occupancy", "bookings"))
+        return [(await office.get(path, office.admin))["settings_incomplete"] for path in paths]
+
+    monkeypatch.setattr(past_store, "MAX_PAST_ROWS_EACH", 3)
+    await office.grant(1)
+    await office.book(1)
+    for days in range(1, 9):
+        await go_to(office, days)
+        await CHANGES[subject](office, days % 2)
+        if days == 1:
+            assert await marks(NOVEMBER) == [False] * 3
+    assert await marks(NOVEMBER) == [True, *[subject in ("hours", "seat")] * 2]
+    assert await marks(DECEMBER) == [False] * 3
+    table = await office.node.get(f"{REPORTS}/people?{NOVEMBER}&format=csv", office.admin)
+    assert "settings may be incomplete" in await table.text()

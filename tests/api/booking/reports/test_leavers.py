@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from tests.api.support.imports import assert_valid_state
+from tests.api.support.invoices import PLAN, balances, billed
 from tests.api.support.leavers import open_office
+from tests.api.support.passes import ROOM, change_space
 from tests.api.support.paths import HQ, PASSES, USERS
 
 REPORTS = "/api/v1/admin/reports"
@@ -114,3 +116,31 @@ async def test_no_flat_rate_or_fixed_desk_is_invoiced_after_the_last_day(office)
         assert (await reports(office, 6, 15))[0]["rows"] == []
     await office.act("unblock")
     assert (await reports(office, 6, 15))[0]["rows"] == []
+
+
+async def debts(office, unit):
+    """Return what Passes says that each holder owes, after checking it against Month's end."""
+    owed = await balances(office, "not_covered", unit)
+    assert owed == {name: debt for name, (_, debt) in (await billed(office, 0, 60, unit)).items() if debt}
+    return owed
+
+
+async def test_passes_and_months_end_agree_that_a_leaver_owes_a_meeting_and_no_desk(office):
+    await change_space(office, f"/seats/{ROOM}", {"kind": "room", "capacity": 4})
+    for unit, seat in ("day", "A1"), ("room_hour", ROOM):
+        await office.grant(4, unit=unit, **PLAN, renews_on=office.day(5))
+        await office.book(20, seat=seat, slots=2)
+    await office.set_last_day(1)
+    for days in 0, 3, 12:
+        await office.go_to(days, 12)
+        assert (await debts(office, "day"), await debts(office, "room_hour")) == ({}, {"alice": 2})
+        assert await balances(office, "drawn_ahead", "room_hour") == {}
+
+
+@pytest.mark.parametrize(("action", "body"), [("block", None), ("last-day", {"last_day": "2026-11-24"})])
+async def test_deleting_a_blocked_subscriber_sells_no_month(office, action, body):
+    await office.grant(4, **PLAN, renews_on=office.day(5))
+    await office.act(action, body)
+    await office.go_to(15, 12)
+    assert (await office.node.delete(office.person, office.admin)).ok
+    assert (await reports(office, -1, 60))[0]["total"]["plan_days"] == 4

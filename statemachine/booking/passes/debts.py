@@ -1,0 +1,102 @@
+"""Says what a holder owes: the advances that no month of a plan pays, and that no refund will remove.
+
+Passes, Month's end, the previews and a booking's terms all ask here.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import NamedTuple
+
+from deskraft.statemachine.booking.bookings.model import LIVE
+from deskraft.statemachine.booking.passes import advances, plans
+from deskraft.statemachine.booking.passes.model import AccountKey, PassAccount
+from deskraft.statemachine.booking.passes.units import UNITS, is_per_date
+from deskraft.statemachine.booking.repricing.rules import is_waived
+from deskraft.statemachine.store.tables import Tables
+
+
+class Debts(NamedTuple):
+    """An account's advances by date.
+
+    `drawn_ahead` is what the plan will pay as it renews, or what a flat rate or a last day will refund. Once a
+    leaver is blocked, their later desks are in neither field, as they are in no report.
+    """
+
+    drawn_ahead: Counter[int]
+    not_covered: Counter[int]
+
+
+def debts_of(tables: Tables, account: PassAccount) -> Debts:
+    """Return what will become of an account's advances."""
+    advanced = Counter({advance.day: advance.amount for advance in account.advances})
+    debts = _split(tables, account, advanced)
+    if not (debts.not_covered and tables.bookings.to_reprice):
+        return debts
+    waived = _waived(tables, account) & advanced
+    promised, not_covered = _split(tables, account, advanced - waived)
+    return Debts(promised + waived, not_covered)
+
+
+def is_covered(tables: Tables, account: PassAccount, day: int) -> bool:
+    """Return whether nothing is owed for a date, flat rates aside. This reads only the date's month."""
+    month = advances.between(account, day - plans.LONGEST_MONTH, day)
+    advanced = Counter({advance.day: advance.amount for advance in month})
+    return day not in _split(tables, account, advanced).not_covered
+
+
+def _split(tables: Tables, account: PassAccount, advanced: Counter[int]) -> Debts:
+    promised = _promised(tables, account, advanced)
+    unpaid = advanced - promised
+    freed = Counter({day: unpaid[day] for day in unpaid if _will_be_freed(tables, account.key, day)})
+    has_left = account.key.user_id in tables.departures.holding
+    return Debts(promised if has_left else promised + freed, unpaid - freed)
+
+
+def _promised(tables: Tables, account: PassAccount, advanced: Counter[int]) -> Counter[int]:
+    """Return what the plan will pay until its holder's last day. Each month pays for its earliest dates first."""
+    promised: Counter[int] = Counter()
+    plan = advances.running_plan(tables, account)
+    if plan is None:
+        return promised
+    used: Counter[int] = Counter()
+    for day in sorted(day for day in advanced if day >= plan.renews_on):
+        next_renewal = plans.renewal_after(day, plan.day_of_month)
+        first_day = max(plan.renews_on, plans.renewal_before(next_renewal, plan.day_of_month))
+        if tables.departures.is_gone_on(account.key.user_id, first_day):
+            break
+        promised[day] = min(advanced[day], plan.amount - used[first_day])
+        used[first_day] += promised[day]
+    return promised
+
+
+def _will_be_freed(tables: Tables, key: AccountKey, day: int) -> bool:
+    """Return whether an advance is for a desk after its holder's last day, and so will be refunded."""
+    return (
+        UNITS[key.unit].seat_kind == "desk"
+        and tables.departures.is_gone_on(key.user_id, day)
+        and tables.departures.by_user[key.user_id].stage != "desks-freed"
+    )
+
+
+def _waived(tables: Tables, account: PassAccount) -> Counter[int]:
+    """Return, by date, what bookings have drawn on the account that a flat rate will refund at their start."""
+    passes, user_id = tables.passes, account.key.user_id
+    candidates = passes.payments_of.get(user_id, {}) if user_id else passes.payments
+    verdicts: dict[tuple[str, str, str], bool] = {}
+    charges: dict[object, tuple[int, int]] = {}
+    for booking_id in tables.bookings.to_reprice.keys() & candidates.keys():
+        booking = tables.bookings.by_id[booking_id]
+        seat = booking.user_id, booking.space_id, booking.seat_id
+        for position, paid in enumerate(passes.payments[booking_id].paid):
+            if paid.lot.drawn and paid.account_number == account.number and booking.status in LIVE:
+                if seat not in verdicts:
+                    verdicts[seat] = is_waived(tables, booking)
+                if verdicts[seat]:
+                    # Several bookings may share the line of a desk day.
+                    charge = paid.line if is_per_date(paid.key.unit) else (booking_id, position)
+                    charges[charge] = paid.day, paid.lot.amount
+    waived: Counter[int] = Counter()
+    for day, amount in charges.values():
+        waived[day] += amount
+    return waived
