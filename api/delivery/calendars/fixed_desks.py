@@ -9,16 +9,18 @@ from msgspec.structs import replace
 
 from deskraft.api.core.views.assignments import Presence, presences_at
 from deskraft.api.core.views.seat_holders import left_to_holder
+from deskraft.node.delivery.icalendar import sequence_of
 from deskraft.statemachine.booking.assignments.days import within
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
 
 def desks_on(state: State, desks: Iterable[Assignment], day: int, *, released: bool = False) -> list[Booking]:
     """Return the times at which fixed desks are held on a local date, given as an ordinal, as bookings.
 
-    If `released` is true, a day that is released, or that a kept booking fills, is a cancelled booking.
+    If `released` is true, a released day is included as a cancelled booking.
     """
     on = date.fromordinal(day)
     by_space: dict[str, list[Assignment]] = {}
@@ -30,14 +32,25 @@ def desks_on(state: State, desks: Iterable[Assignment], day: int, *, released: b
                 cancelled_ids.add(desk.id)
     events: list[Booking] = []
     for space_id, of_space in by_space.items():
-        for presence in presences_at(state, state.spaces.by_id[space_id], on, of_space):
-            parts = [] if presence.id in cancelled_ids else left_to_holder(state, presence)
-            if released and not parts:
-                parts = [replace(presence, status="cancelled")]
-            events += (_event(part, on, number) for number, part in enumerate(parts))
+        space = state.spaces.by_id[space_id]
+        for presence in presences_at(state, space, on, of_space):
+            whole = replace(presence, id=f"{presence.id}-{on}", revision=_revision(state, space, presence))
+            if presence.id in cancelled_ids:
+                events.append(replace(whole, status="cancelled"))
+            else:
+                events += (_event(whole, part) for part in left_to_holder(state, whole))
     return events
 
 
-def _event(part: Presence, on: date, number: int) -> Booking:
-    """Give a part of a day its own id. A kept booking can split the day."""
-    return replace(part, id=f"{part.id}-{on}-{number}" if number else f"{part.id}-{on}")
+def _revision(state: State, space: Space, day: Presence) -> str:
+    """Return the latest revision that can have changed the day's times, which gives the event's `SEQUENCE`."""
+    zone_data = state.zone_data.get(space.timezone, ())
+    revisions = day.revision, space.revision, *(record.revision for record in zone_data[-1:])
+    return max(filter(None, revisions), key=sequence_of)
+
+
+def _event(whole: Presence, part: Presence) -> Booking:
+    """Name a part of a day by its times, because no revision rises when a kept booking leaves the desk."""
+    if (part.start_cell, part.end_cell) == (whole.start_cell, whole.end_cell):
+        return whole
+    return replace(part, id=f"{whole.id}-{part.start_cell}-{part.end_cell}")

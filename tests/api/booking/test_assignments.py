@@ -458,6 +458,26 @@ async def test_calendar_feeds_include_fixed_desk_days(office: FixedDeskOffice) -
     assert "alice" not in str(taken) and desk.rpartition("/")[2] not in str(taken)
 
 
+async def test_fixed_desks_event_gets_a_new_sequence_whenever_its_times_change(
+    office: FixedDeskOffice,
+) -> None:
+    node, admin = office.node, await office.node.admin()
+    own = await calendar_path(node, office.alice)
+    kept = await create_booking(node, office.bob, starts_at=f"{TUESDAY}T10:00:00+03:00")
+    refusal = await (await node.post(ASSIGNMENTS, office.body | {"until": TUESDAY}, office.clerk)).json()
+    await office.assign(until=TUESDAY, affected_token=refusal["affected"]["token"], if_affected="keep")
+    seen = await calendar_events(node, own)
+    for send, path, body in (
+        (node.post, f"{BOOKINGS}/{kept['id']}/move", {"seat_id": "A2"}),
+        (node.patch, HQ, {"hours": {"tue": {"opens": "08:00", "closes": "20:00"}}}),
+        (node.post, HQ + "/days", {"first": TUESDAY, "opens": "09:00", "closes": "15:00"}),
+    ):
+        await expect_ok(await send(path, body, admin))
+        ((uid, event),) = (await calendar_events(node, own)).items()
+        assert uid not in seen or event["SEQUENCE"] > seen[uid]["SEQUENCE"]
+        seen[uid] = event
+
+
 @pytest.mark.parametrize("by", ["day", "seat", "zone", "group", "space", "lead"])
 async def test_bookings_report_counts_fixed_desk_days(office: FixedDeskOffice, by: str) -> None:
     desk = await office.assign(weekdays=["tue", "wed", "thu"])
