@@ -12,6 +12,7 @@ REFUSALS_FOR_FRONT_DESK = (
     "barred",
     "after-last-day",
     "cancelled-by-staff",
+    "invoice-open",
     "no-pass",
     "too-late-to-cancel",
     "too-many-releases",
@@ -20,7 +21,7 @@ REFUSALS_FOR_FRONT_DESK = (
 
 async def add_contact(context: HttpContext, body: Body | None, error: ApiError) -> None:
     """Add `contact` to the error and to its detail, unless the request concerns spaces with different contact lines."""
-    if error.code not in REFUSALS_FOR_FRONT_DESK:
+    if error.code not in REFUSALS_FOR_FRONT_DESK or "contact" in (error.extra_fields or {}):
         return
     space_ids = await spaces_of(context, body)
     state = context.services.replica.state

@@ -26,6 +26,7 @@ from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.booking.moves import history_entry_view
 from deskraft.api.booking.passes.views import passes_of
+from deskraft.api.booking.reports.open_invoices import refuse_open_invoice
 from deskraft.api.booking.series.reads import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.json_encoding import pre_encoded
@@ -118,13 +119,16 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
     "Erase my account",
     {204: None},
     body=EraseBody,
-    problems=("last-administrator", "fresh-login-needed", *_PASSWORD_PROBLEMS),
+    problems=("last-administrator", "invoice-open", "fresh-login-needed", *_PASSWORD_PROBLEMS),
     with_one_time_password=True,
     example={"password": "a long pass phrase"},
 )
 async def erase(context: RequestContext, body: EraseBody) -> web.Response:
     """Cancels the user's bookings and deletes their personal data. The erasure cannot be undone."""
     user = await _verified(context, body.password, or_fresh=True)
+    if user is not None:
+        replica = context.services.replica
+        await refuse_open_invoice(replica.state, user.id, replica.now_ms())
     outcome = await submit(context, EraseAccount(user.password_hash if user is not None else ""), body)
     return empty_response(outcome.index)
 

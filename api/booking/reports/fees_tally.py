@@ -40,10 +40,11 @@ from deskraft.wire.people_report import FixedDeskPeriodView, FlatRateView
 class FeesTally:
     """The flat rates and fixed desks of some spaces, by user id.
 
-    `payer_ids` are the users who get a row for them.
+    `payer_ids` are the users who get a row for them. With `user_id`, the tally counts only that user.
     """
 
-    def __init__(self, state: State, spans: Sequence[Span]) -> None:
+    def __init__(self, state: State, spans: Sequence[Span], user_id: str = "") -> None:
+        self._user_id = user_id
         self._state = state
         self._spans = spans
         self.flat_rates: dict[str, list[FlatRateView]] = defaultdict(list)
@@ -54,7 +55,7 @@ class FeesTally:
         """Collect the fixed desks and the flat rates that overlap the spans."""
         all_terms = None
         for span in self._spans:
-            desks = self._state.assignments.of_space(span.space.id)
+            desks = self._desks(span.space.id)
             offsets = offsets_around(span.space.timezone, span.start_cell, span.end_cell) if desks else ()
             async for desk in paced(desks):
                 if view := self._fixed_desk(counted_desk(self._state, desk), span, offsets):
@@ -63,6 +64,12 @@ class FeesTally:
             if pricings := self._pricings(span):
                 all_terms = all_terms or await self._all_terms()
                 await self._count_flat_rates(span, pricings, all_terms)
+
+    def _desks(self, space_id: str) -> list[Assignment]:
+        assignments = self._state.assignments
+        if self._user_id:
+            return [desk for desk in assignments.of_user(self._user_id) if desk.space_id == space_id]
+        return assignments.of_space(space_id)
 
     def _fixed_desk(self, desk: Assignment, span: Span, offsets: Offsets) -> FixedDeskPeriodView | None:
         """Return the desk's dates within the span, if it has any. Days that its holder has released count too."""
@@ -92,10 +99,14 @@ class FeesTally:
     async def _all_terms(self) -> list[PastTerms]:
         """Return the earlier and current terms of all users who may have had a flat rate, earliest first."""
         accounts, past = self._state.accounts, self._state.past
-        user_ids = set(accounts.own_limits)
-        async for group_id in paced(list(past.priced_in), 1):
-            user_ids.update(accounts.members.get(group_id, ()))
-        rows = list(past.terms.rows.values())
+        if self._user_id:
+            user_ids = {self._user_id}
+            rows = list(past.terms.of(self._user_id))
+        else:
+            user_ids = set(accounts.own_limits)
+            async for group_id in paced(list(past.priced_in), 1):
+                user_ids.update(accounts.members.get(group_id, ()))
+            rows = list(past.terms.rows.values())
         async for user_id in paced(user_ids):
             since_cell = past.terms_since.get(user_id, accounts.users[user_id].created_at_ms // CELL_MS)
             rows.append(PastTerms(0, user_id, since_cell, MAX_CELL, terms_of(self._state, user_id)))

@@ -12,7 +12,7 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.passes.debts import debts_of
 from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine, PassAccount
-from deskraft.statemachine.booking.passes.units import Unit
+from deskraft.statemachine.booking.passes.units import UNITS, Unit
 from deskraft.statemachine.limits import MAX_LEDGER_LINES
 from deskraft.statemachine.state import State
 
@@ -33,9 +33,10 @@ Buyer = tuple[AccountKey, str]
 
 
 class SalesTally:
-    """The sales of each pass account."""
+    """The sales of each pass account or, with `user_id`, of that user's own."""
 
-    def __init__(self, state: State) -> None:
+    def __init__(self, state: State, user_id: str = "") -> None:
+        self._user_id = user_id
         self._state = state
         self.by_buyer: dict[Buyer, list[Sale]] = defaultdict(list)
         self.is_incomplete = False  # Whether a sale that has lost its date may belong to the period.
@@ -48,9 +49,7 @@ class SalesTally:
         if passes.ledger and passes.count > MAX_LEDGER_LINES:
             # A full ledger may have deleted its oldest lines without a trace.
             self.is_incomplete = dates.written_on(next(iter(passes.ledger.values()))) >= days.start
-        # Both are copied before the first await, because a renewal changes them together.
-        lines: list[LedgerLine] = list(dict.values(passes.ledger))
-        accounts = list(passes.accounts.values())
+        lines, accounts = self._lines_and_accounts()
         advanced: dict[Buyer, Counter[int]] = defaultdict(Counter)
         notes = await _notes_of_later_plans(lines)
         async for line in paced(lines):
@@ -75,6 +74,15 @@ class SalesTally:
         async for (key, group_name), amounts in paced(advanced.items()):
             for day, amount in (+amounts).items():
                 self.by_buyer[key, group_name].append(Sale(day, "not_covered", key.unit, amount))
+
+    def _lines_and_accounts(self) -> tuple[list[LedgerLine], list[PassAccount]]:
+        """Copy both at once, because a renewal changes them together."""
+        passes = self._state.passes
+        if not self._user_id:
+            return list(dict.values(passes.ledger)), list(passes.accounts.values())
+        lines = [passes.ledger[number] for number in passes.lines_of.get((self._user_id, ""), ())]
+        keys = (AccountKey(self._user_id, "", unit) for unit in UNITS)
+        return lines, [passes.accounts[key] for key in keys if key in passes.accounts]
 
 
 def _buyer_of(account: PassAccount) -> Buyer:

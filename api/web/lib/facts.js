@@ -31,6 +31,7 @@ export const REFUSALS_FOR_FRONT_DESK = [
   "barred",
   "after-last-day",
   "cancelled-by-staff",
+  "invoice-open",
   "no-pass",
   "too-late-to-cancel",
   "too-many-releases",
