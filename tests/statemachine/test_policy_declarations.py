@@ -16,7 +16,16 @@ from deskraft.statemachine.spaces.spaces.model import Policy
 ROOT = Path(__file__).parents[2]
 # Each place that needs words or values of its own for a policy: the files, the form of an entry, and what to add.
 PLACES = [
-    ("api/spaces/spaces/schemas.py", r" {name}: .* = UNSET", "a field of PolicyBody"),
+    (
+        "api/spaces/spaces/schemas.py",
+        r"class PolicyBody\(.*(\n(?!class ).*)*\n    {name}: ",
+        "a field of PolicyBody",
+    ),
+    (
+        "api/spaces/spaces/schemas.py",
+        r"class OverrideBody\(.*(\n(?!class ).*)*\n    {name}: ",
+        "a field of OverrideBody",
+    ),
     ("deskraft/wire/spaces.py", r" {name}: ", "a field of PolicyView"),
     ("client/cli/commands/spaces/*.py", r'"(--)?{option}["/]', "an option in policy_options.py"),
     ("api/web/screens/admin/limits.js", r" {name}: ", "an entry of LIMITS"),
