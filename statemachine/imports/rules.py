@@ -151,7 +151,9 @@ def import_people(
         return context.refuse("malformed")
     position = len(context.events)
     if not summary(results).refused:
+        admin_ids = [person.user_id for person in listed if person.user_id in accounts.administrators]
         _put_people(tables, context, actor_id, command, results)
+        updates.announce_demotions(tables, context, admin_ids)
         if command.held is not None:
             held_rows.hold(tables, context, command.held)
     return _record_import(tables, context, actor_id, "people-imported", position, results, command.part)

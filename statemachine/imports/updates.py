@@ -92,9 +92,6 @@ def update(tables: Tables, context: ApplyContext, actor_id: str, user: User, per
         audit.record(tables, context.index, position, actor_id, "groups-changed", user.id, " ".join(groups))
     if "role" in changes:
         users.change_role(tables, context, actor_id, tables.accounts.users[user.id], "user")
-        if tables.version >= gates.LIST_DEMOTION_ANNOUNCED:
-            for administrator_id in administrators_to_notify(tables, context):
-                context.record(AdministratorDemoted(administrator_id, user.id, context.now_ms))
     if "blocked" in changes:
         cause = Cause.BLOCK
         status = tables.accounts.statuses.get(user.id)
@@ -115,6 +112,15 @@ def update(tables: Tables, context: ApplyContext, actor_id: str, user: User, per
         users.put_listing(tables, context, user.id, listing)
     if person.leaving is not None:
         departures.follow_list(tables, context, actor_id, user.id, person.leaving)
+
+
+def announce_demotions(tables: Tables, context: ApplyContext, admin_ids: list[str]) -> None:
+    """Tell the administrators which of these colleagues a list has just unblocked as members."""
+    demoted_ids = [admin_id for admin_id in admin_ids if admin_id not in tables.accounts.administrators]
+    if demoted_ids and tables.version >= gates.LIST_DEMOTION_ANNOUNCED:
+        for user_id in administrators_to_notify(tables, context):
+            for admin_id in demoted_ids:
+                context.record(AdministratorDemoted(user_id, admin_id, context.now_ms))
 
 
 def put_address(tables: Tables, context: ApplyContext, user_id: str, person: NewPerson) -> None:

@@ -7,6 +7,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
@@ -122,8 +123,12 @@ def _will_cost(state: State, booking: Booking) -> ComingCostView | None:
 
 
 def is_not_covered(state: State, booking: Booking, passes: list[Paid]) -> bool:
-    """Return whether some of a booking's passes were drawn for a date that no plan or flat rate pays in full."""
-    is_owed = any(paid.lot.drawn and _is_not_covered(state, paid) for paid in passes)
+    """Return whether some of a booking's passes were drawn for a date that no plan or flat rate pays in full.
+
+    The owner reads this, so it does not depend on a staff list's last day.
+    """
+    known = as_known_to(state, booking.user_id, booking.user_id)
+    is_owed = any(paid.lot.drawn and _is_not_covered(known, paid) for paid in passes)
     return is_owed and not is_waived(state, booking)
 
 

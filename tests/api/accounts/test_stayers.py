@@ -13,7 +13,7 @@ from deskraft.node.delivery.mail.staff_lists import administrator_demoted
 from tests.api.conftest import expect_problem
 from tests.api.support.imports import assert_valid_state, import_table
 from tests.api.support.leavers import OTHERS, open_office
-from tests.api.support.paths import BOOKINGS, PASSES, WEEK
+from tests.api.support.paths import BOOKINGS, HQ, PASSES, WEEK
 
 SYNC = {"sync": True, "adopt": True}
 DESKS = "/api/v1/spaces/hq/assignments"
@@ -260,6 +260,9 @@ async def test_no_read_of_the_member_changes_when_a_list_sets_a_date(office):
     )
     for days in range(35, 47):  # The last two draw on the plan's next month.
         await office.book(days)
+    await office.node.patch(f"{HQ}/seats/A3", {"kind": "room", "capacity": 4}, office.admin)
+    await office.grant(1, unit="room_hour", repeat="monthly", pays_for="own-month")
+    await office.book(40, 12, "A3")
     before, since = await members_reads(office), office.state.feed.last
     await office.send_list(leaves=2)
     assert await members_reads(office) == before
