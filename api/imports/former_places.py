@@ -20,7 +20,7 @@ from deskraft.statemachine.state import State
 
 Place = tuple[str, str, int, int]  # A space id, a seat id, and the first and the end cell.
 
-_BOOKINGS_A_TURN = 2_000
+_BOOKINGS_A_TURN = 500
 
 
 class FormerBookings:

@@ -250,6 +250,7 @@ class Review:
                 skipped = Ledger()
                 skipped.add_skipped(entry.line, values, CHANGED_SINCE)
                 self._account(skipped, [])
+                self._as_guests -= bool(past.guest)
                 self._trim()
                 continue
             if not self._count(entry.line, entry.action):
