@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.addresses import has_left
+from deskraft.statemachine.accounts.departures.dates import block_ms
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.past.model import (
@@ -62,7 +63,7 @@ def record(tables: Tables, context: ApplyContext) -> None:
         limited_ids = user_ids.keys() & tables.accounts.own_limits.keys()
         user_ids = dict.fromkeys([*replaced.limits, *sorted(limited_ids)])
     for user_id in user_ids:
-        _record_terms(tables, user_id, cell)
+        _record_terms(tables, context, user_id, cell)
 
 
 def begin(tables: Tables, context: ApplyContext) -> None:
@@ -124,7 +125,7 @@ def _replaced_terms(tables: Tables, user_id: str) -> Terms:
     return terms_with(tables, status.groups if status else (), limits)
 
 
-def _record_terms(tables: Tables, user_id: str, cell: int) -> None:
+def _record_terms(tables: Tables, context: ApplyContext, user_id: str, cell: int) -> None:
     past, user = tables.past, tables.accounts.users[user_id]
     tables.meter.charge(ROW_WORK)
     terms = _replaced_terms(tables, user_id)
@@ -133,12 +134,24 @@ def _record_terms(tables: Tables, user_id: str, cell: int) -> None:
         since_cell = past.terms_since.get(user_id, joined_cell)
         if since_cell < cell:
             past.terms_since[user_id] = cell
-            if terms != NO_TERMS:
-                past.terms.add(PastTerms(past.terms.next_number, user_id, since_cell, cell, terms))
+            if terms != NO_TERMS and since_cell < (end := _end_of_terms(tables, context, user_id, cell)):
+                past.terms.add(PastTerms(past.terms.next_number, user_id, since_cell, end, terms))
     if not user.login_key:
         past.terms_since.pop(user_id, None)
         for row in list(past.terms.of(user_id)):
             _anonymise(tables, row)
+
+
+def _end_of_terms(tables: Tables, context: ApplyContext, user_id: str, cell: int) -> int:
+    """Return the cell at which terms that are replaced now have ended.
+
+    A leaver's end with the last day, although a list's date blocks a day later. Otherwise that day would be
+    invoiced once the last day is cleared or the account is deleted.
+    """
+    departure = tables.departures.by_user.get(user_id)
+    if departure is None or not departure.has_ended or tables.version < gates.LISTED_DAY_BLOCKS_LATER:
+        return cell
+    return min(cell, block_ms(tables, context, departure.last_day, by_list=False) // CELL_MS)
 
 
 def _anonymise(tables: Tables, row: PastTerms) -> None:

@@ -118,6 +118,20 @@ async def test_no_flat_rate_or_fixed_desk_is_invoiced_after_the_last_day(office)
     assert (await reports(office, 6, 15))[0]["rows"] == []
 
 
+@pytest.mark.parametrize("ending", ["unblock", "delete"])
+async def test_day_after_a_lists_date_is_not_invoiced_once_the_last_day_is_forgotten(office, ending):
+    limits = {"policies": [{"space_id": "hq", "policy": {"passes_required": False}}]}
+    assert (await office.node.post(f"{USERS}/{office.alice_id}/limits", limits, office.admin)).ok
+    await office.send_list(leaves=5)
+    await office.go_to(20, 12)
+    if ending == "unblock":
+        await office.act("unblock")
+    else:
+        assert (await office.node.delete(office.person, office.admin)).ok
+    (row,) = (await reports(office, 0, 15))[0]["rows"]
+    assert [rate["until"] for rate in row["flat_rates"]] == [office.day(5)]
+
+
 async def debts(office, unit):
     """Return what Passes says that each holder owes, after checking it against Month's end."""
     owed = await balances(office, "not_covered", unit)
