@@ -22,6 +22,7 @@ _FILTERED_BY_QUERY = frozenset(
     {
         "/api/v1/bookings",
         "/history",
+        "/api/v1/people/{login}",
         "/api/v1/suggestions",
         "/api/v1/rooms",
         "/api/v1/admin/reports/occupancy",
@@ -33,7 +34,11 @@ _FILTERED_BY_QUERY = frozenset(
 
 async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
     """Raise `ApiError` unless the request concerns only `context.token_spaces`. A missing record counts as being in another space."""
-    if context.call.method == "GET" and context.call.path in _ABOUT_NO_SPACE:
+    if (
+        context.call.method == "GET"
+        and context.call.path in _ABOUT_NO_SPACE
+        and "space_id" not in context.query
+    ):
         return
     space_ids = await spaces_of(context, body)
     if None in space_ids:  # Another node may have just created the record, so catch up and look again.

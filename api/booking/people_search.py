@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from aiohttp import web
+from msgspec.structs import asdict
 
 from deskraft.api.auth.handlers import require_staff
 from deskraft.api.auth.person_lookup import MayKnow, everybody, people_named, person_named
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.endpoint import id_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.pacing import paced
@@ -15,8 +18,9 @@ from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import person_view, searched_text
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_blocked, is_erased
+from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.state import State
-from deskraft.wire.bookings import PeopleView, PersonView
+from deskraft.wire.bookings import FoundPersonView, PeopleView
 
 MAX_MATCHES = 10
 _USERS_PER_TURN = 2_000
@@ -27,15 +31,22 @@ ROUTES = Routes()
 @ROUTES.get(
     "/api/v1/people/{login}",
     "Look up a user by login, address or name, for staff",
-    {200: PersonView},
+    {200: FoundPersonView},
+    query=(id_parameter("space_id", "Also list the zones of this space that are closed to the user."),),
     problems=("forbidden", "user-not-found", "ambiguous-person"),
 )
 async def person(context: RequestContext, _: None) -> web.Response:
     """The whole login, email address or full name must match."""
-    user = person_named(await require_staff(context), context.request.match_info["login"])
+    state, space_id = await require_staff(context), context.query.get("space_id", "")
+    if space_id and not acts_as_staff(state, context.user_of(state, context.identity()), space_id):
+        raise ApiError("forbidden", "Only the staff of the space may see this.")
+    user = person_named(state, context.request.match_info["login"])
     if user is None:
         raise ApiError("user-not-found")
-    return json_response(person_view(user), context.index)
+    if not space_id:
+        return json_response(person_view(user), context.index)
+    zones = tuple(closed_zones(state, user.id, space_id))
+    return json_response(FoundPersonView(**asdict(person_view(user)), closed_zones=zones), context.index)
 
 
 @ROUTES.get(

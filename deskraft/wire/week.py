@@ -76,6 +76,10 @@ class WeekDayView(Struct, frozen=True):
             "or a series has a desk on this weekday two to four weeks later."
         ),
     ] = False
+    given_away: Annotated[
+        FixedDeskView | None,
+        Meta(description="The member's fixed desk, if this day was released and can be reclaimed."),
+    ] = None
 
 
 class MyWeekView(Struct, frozen=True):

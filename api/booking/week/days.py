@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from datetime import date, timedelta
 from itertools import islice
 
+from msgspec.structs import replace
+
 from deskraft.api.booking.week.offers import Offers
 from deskraft.api.booking.week.team import (
     WHOLE_DAY,
@@ -14,6 +16,8 @@ from deskraft.api.booking.week.team import (
 )
 from deskraft.api.core.local_time import instant_of_cell, local_date, open_cells, zone_of
 from deskraft.api.core.views.serializers import booking_view
+from deskraft.statemachine.booking.assignments.days import weekday_bit, within
+from deskraft.statemachine.booking.assignments.rules import booked_days
 from deskraft.statemachine.booking.assignments.seating import usable_cells
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -110,10 +114,30 @@ def day_view(
     if has_desk:
         return view
     if fixed is None:
+        if user_id in state.assignments.by_user:
+            view = replace(view, given_away=_given_away(offers, day))
         return offers.add_to(view, day, starts, offers.habit.seat_id)
     if fixed.space_id != space.id:
         return view
     return offers.add_to(view, day, _starts_to_replace(offers, fixed, starts), fixed.seat_id)
+
+
+def _given_away(offers: Offers, day: date) -> FixedDeskView | None:
+    """Return the member's fixed desk in this space, if the day is released, unbooked and in service."""
+    state, space, user_id, ordinal = offers.state, offers.space, offers.purpose.user_id, day.toordinal()
+    if state.departures.is_gone_on(user_id, ordinal):
+        return None
+    for desk in state.assignments.of_user(user_id):
+        is_its_day = desk.first_day <= ordinal <= desk.last_day and desk.weekdays & weekday_bit(ordinal)
+        is_released = desk.space_id == space.id and is_its_day and within(desk.released, ordinal, ordinal)
+        if not is_released or booked_days(state, desk, ordinal, ordinal, offers.now_ms):
+            continue
+        if not state.occupancy.out_of_service(
+            space.id, desk.seat_id, *open_cells(space.timezone, WHOLE_DAY, day)
+        ):
+            label = state.spaces.labels_of(space).get(desk.seat_id, desk.seat_id)
+            return FixedDeskView(desk.id, space.id, desk.seat_id, label)
+    return None
 
 
 def _series_goes_on(state: State, booking: Booking) -> bool:

@@ -8,7 +8,7 @@ even a retired one.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.views.seat_holders import with_pending_changes
 from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_ZONES
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, SpaceRules, ZoneRenaming, ZoneRules
@@ -140,26 +141,38 @@ def _move(source: str, target: str, labels: list[str], giver: str | None) -> Zon
     return ZoneMoveView(labels, source or None, target or None, giver, detail)
 
 
-def outsiders_bookings(state: State, after: SpaceRules, seats: Sequence[SeatDetails] = ()) -> list[Booking]:
-    """Return the coming bookings on seats that the change reserves for groups without their owner."""
+class Outsiders(NamedTuple):
+    """What people outside a zone's groups hold on the seats that a change reserves. All of it stays."""
+
+    bookings: list[Booking]
+    desks: list[Assignment]
+
+
+def outsiders_of(state: State, after: SpaceRules, seats: Sequence[SeatDetails] = ()) -> Outsiders:
+    """Return the coming bookings and fixed desks that the change reserves for groups without their owner."""
     space_id = after.space_id
     before = rules_of(state, space_id)
+    outsiders = Outsiders([], [])
     if before.zones == after.zones and not seats:
-        return []
+        return outsiders
     old, new = ({zone.zone: set(zone.groups) for zone in rules.zones} for rules in (before, after))
     zones = _zones_by_seat(state, space_id) if any(new.values()) else {}
     moved = {seat.seat_id: seat.zone for seat in seats}
 
-    def of_seat(seat_id: str) -> Iterator[Booking]:
-        old_groups, groups = old.get(zones[seat_id]), new.get(moved.get(seat_id, zones[seat_id]))
+    def is_outside(user_id: str, groups: set[str]) -> bool:
+        is_staff = user_id in state.accounts.users and policies.is_staff(state, user_id, space_id)
+        return not is_staff and groups.isdisjoint(state.accounts.groups_of(user_id))
+
+    for seat_id, zone in zones.items():
+        old_groups, groups = old.get(zone), new.get(moved.get(seat_id, zone))
         if not groups or (old_groups and old_groups <= groups):
-            return
+            continue
         live = live_bookings_of_seat(state, space_id, seat_id, state.now_ms)
         for booking in with_pending_changes(state, space_id, seat_id, live):
-            user_id = booking.user_id
-            is_staff = user_id in state.accounts.users and policies.is_staff(state, user_id, space_id)
-            if not is_staff and groups.isdisjoint(state.accounts.groups_of(user_id)):
-                yield booking
-
-    bookings = (booking for seat_id in zones for booking in of_seat(seat_id))
-    return sorted(bookings, key=lambda booking: (booking.start_cell, booking.seat_id))
+            if is_outside(booking.user_id, groups):
+                outsiders.bookings.append(booking)
+        for desk in state.assignments.of_seat(space_id, seat_id):
+            if not state.assignments.is_over(desk, state.now_ms) and is_outside(desk.user_id, groups):
+                outsiders.desks.append(desk)
+    outsiders.bookings.sort(key=lambda booking: (booking.start_cell, booking.seat_id))
+    return outsiders

@@ -118,7 +118,9 @@ class RemoveDevice(Record, frozen=True, tag=87):
 
 
 class ChoicesChanged(Record, frozen=True, tag="choices-changed"):
-    """A user's favourites, deputies, visibility, followed colleagues or push subscriptions changed."""
+    """A user's favourites, deputies, visibility, followed colleagues or push subscriptions changed, or the
+    user is no longer somebody's deputy.
+    """
 
     user_id: str
     at_ms: int

@@ -232,5 +232,14 @@ def _chosen(tables: Tables, context: ApplyContext, before: OwnChoices, after: Ow
     position = len(context.events)
     if after != before:
         tables.accounts.put_choices(after)
-        context.record(ChoicesChanged(after.user_id, context.now_ms))
+        record_change(tables, context, before, after)
     return Outcome("ok", context.index, position)
+
+
+def record_change(tables: Tables, context: ApplyContext, before: OwnChoices, after: OwnChoices) -> None:
+    """Emit an event for a user whose preferences have changed, and for each deputy whom the change removes."""
+    context.record(ChoicesChanged(after.user_id, context.now_ms))
+    if tables.version >= gates.FORMER_DEPUTY_NOTIFIED:
+        for deputy_id in before.deputies:
+            if deputy_id not in after.deputies and deputy_id not in tables.accounts.erasing:
+                context.record(ChoicesChanged(deputy_id, context.now_ms))

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts.choices.model import ChoicesChanged
+from deskraft.statemachine.accounts.choices.rules import record_change
 from deskraft.statemachine.accounts.revocation.model import TABLE, Access, Cause, Effect, ended_by
 from deskraft.statemachine.accounts.service_accounts import makers
 from deskraft.statemachine.accounts.sessions import rules as sessions
@@ -112,8 +112,9 @@ def _clear_choice(field: str) -> Callable[[Tables, ApplyContext, str], None]:
     def clear(tables: Tables, context: ApplyContext, user_id: str) -> None:
         choices = tables.accounts.choices.get(user_id)
         if choices is not None and getattr(choices, field):
-            tables.accounts.put_choices(replace(choices, **{field: ()}))
-            context.record(ChoicesChanged(user_id, context.now_ms))
+            cleared = replace(choices, **{field: ()})
+            tables.accounts.put_choices(cleared)
+            record_change(tables, context, choices, cleared)
 
     return clear
 

@@ -132,6 +132,7 @@ TABLE = [
     # Alice's lists.
     only(MANAGERS, "GET /api/v1/bookings?user_id={alice}", get_nothing={OTHER_STAFF}),
     only({OWNER, DEPUTY, ADMIN}, "GET /api/v1/me/week?user_id={alice}"),
+    only({OWNER, DEPUTY}, "GET /api/v1/me/passes?user_id={alice}"),
     only(MANAGERS, "GET /api/v1/series?user_id={alice}", get_nothing={OTHER_STAFF}),
     only(MANAGERS, "GET /api/v1/waitlist?user_id={alice}", get_nothing={OTHER_STAFF}),
     only(MANAGERS, "GET /api/v1/assignments?user_id={alice}", get_nothing={OTHER_STAFF}),

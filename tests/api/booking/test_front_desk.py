@@ -50,6 +50,8 @@ async def test_day_view_lists_bookings_only_for_staff_of_space(node: Node) -> No
             "visitors": [],
             "no_show_from": booking["starts_at"].replace(":00:00+", ":15:00.000+"),
             "passes_paid": False,
+            "began_at": None,
+            "left_at": None,
         }
         for booking, who in ((early, user), (guest, None), (mine, user))
     ]

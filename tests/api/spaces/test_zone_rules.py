@@ -169,6 +169,17 @@ async def test_reserving_a_zone_lists_the_bookings_of_outsiders_and_keeps_them(n
     assert node.replica.state.bookings.by_id[outsider["id"]].status == "confirmed"
 
 
+async def test_moving_desks_into_a_reserved_zone_names_the_fixed_holders_outside_its_groups(node):
+    admin = await arrange(node, {"B1": "Room"}, {"Room": RESERVED})
+    for login, seat_id in (("ann", "A1"), ("bob", "A2")):
+        terms = {"seat_id": seat_id, "user_id": await node.register(login), "from": "2026-12-01"}
+        await expect_ok(await node.post("/api/v1/spaces/hq/assignments", terms, admin), 201)
+    await node.post("/api/v1/admin/groups/acme/members", {"add": [terms["user_id"]]}, admin)
+    body = {"change": [{"id": seat_id, "zone": "Room"} for seat_id in ("A1", "A2")]}
+    preview = await expect_ok(await node.post(f"{HQ}/seat-changes?dry_run=true", body, admin))
+    assert [desk["user"]["login"] for desk in preview["outsider_desks"]] == ["ann"]
+
+
 async def test_import_asks_before_a_rename_while_the_cluster_cannot_move_rules(node):
     node.replica.state.version = 10
     await arrange(node, {"A1": "Room"}, {"Room": RESERVED})

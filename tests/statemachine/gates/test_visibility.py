@@ -3,7 +3,13 @@
 import pytest
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts.choices.model import OwnChoices, ShowTo, VisibilityNarrowed
+from deskraft.statemachine.accounts.choices.model import (
+    ChoicesChanged,
+    OwnChoices,
+    SetDeputies,
+    ShowTo,
+    VisibilityNarrowed,
+)
 from deskraft.statemachine.accounts.registration.model import RegisterUser, RegistrationRule, SetRegistration
 from deskraft.statemachine.accounts.sso.model import Claims, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
@@ -44,3 +50,12 @@ def test_narrowing_the_visibility_is_announced_from_rules_version_11(version: in
         assert world.do(ShowTo(shown_to), session="s-ann").ok
     events = [event for _, _, event in world.state.feed.after((0, 0), 1_000)]
     assert sum(isinstance(event, VisibilityNarrowed) for event in events) == count
+
+
+@pytest.mark.parametrize(("version", "told"), [(11, ["ann", "ann"]), (12, ["ann", "ann", "bob"])])
+def test_removed_deputy_gets_an_event_from_rules_version_12(version: int, told: list[str]) -> None:
+    world = World(version=version)
+    for deputy_ids in (("bob", "root"), ("root",)):
+        assert world.do(SetDeputies(deputy_ids), session="s-ann").ok
+    events = [event for _, _, event in world.state.feed.after((0, 0), 1_000)]
+    assert [event.user_id for event in events if isinstance(event, ChoicesChanged)] == told

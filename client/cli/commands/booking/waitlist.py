@@ -136,6 +136,8 @@ def waitlist_show(waiting_id: str | None, login: str | None) -> None:
         state = {"waiting": f"number {item.position}", "promoted": f"booked as {item.booking_id}"}.get(
             item.status, item.status
         )
+        if item.lacks_passes:
+            state += ", but skipped: too few passes"
         table.add_row(when, item.space_id, item.seat_id or _any(item), state, item.id)
     empty_message = f"{'You are' if login is None else login + ' is'} on no waitlist. Join one with: deskraft waitlist join --help"
     context.show({"items": items}, table if items else empty_message)

@@ -129,6 +129,8 @@ def _other_effects(change: SpaceChange) -> Iterator[str]:
     if change.outsider_count:
         yield f"{change.outsider_count} bookings in the zone are by people outside its groups, and stay:"
         yield from map(_booking_line, change.outsiders[:SHOWN_BOOKINGS])
+    for desk in change.outsider_desks:
+        yield f"{_holder(desk)} is outside the zone's groups, and keeps the fixed desk {desk.seat_label}."
     if change.staff:
         yield f"No longer staff, even if the space is restored: {', '.join(user.login for user in change.staff)}"
 
