@@ -12,6 +12,7 @@ import ru from "./locales/ru.json" with { type: "json" };
 import account from "./screens/account/index.js";
 import { askForCodeWhilePaused } from "./screens/account/paused_emails.js";
 import securityLog from "./screens/account/security_log.js";
+import { followWithdrawals } from "./screens/book/acting_line.js";
 import bookingParts from "./screens/book/member_parts.js";
 import cluster from "./screens/cluster/index.js";
 import kiosk from "./screens/door/kiosk.js";
@@ -34,6 +35,7 @@ prepareHandOver();
 offerSetup();
 followAccountLocale();
 askForCodeWhilePaused();
+followWithdrawals();
 deliverViews("member", [
   rooms,
   mine,

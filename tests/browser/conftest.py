@@ -247,9 +247,11 @@ async def page(node: Node, open_page: OpenPage) -> Page:
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def coworking(node: Node, open_page: OpenPage) -> Coworking:
-    """Return the realistic space of `support/coworking.py`, with its clerk and members."""
-    return await Coworking(node, open_page).open()
+async def coworking(node: Node, open_page: OpenPage) -> AsyncIterator[Coworking]:
+    """Yield the realistic space of `support/coworking.py`, with its clerk and members."""
+    space = await Coworking(node, open_page).open()
+    yield space
+    space.assert_no_ended_slot_was_booked()
 
 
 @pytest_asyncio.fixture(loop_scope="session")

@@ -65,7 +65,11 @@ async def test_adding_an_assistant_does_not_bring_a_withdrawn_one_back(node, ope
     await put(node, DEPUTIES, {"logins": []}, alice)
     await add_deputy(page, "carol")
     await expect(page.locator(".deputies strong")).to_have_text(["carol"])
-    for login, message in (("carol", "already on the list"), ("alice", "That is you")):
+    for login, message in (
+        ("carol", "already on the list"),
+        ("alice", "That is you"),
+        ("Bob Brown", "Enter their exact username"),
+    ):
         await add_deputy(page, login)
         await expect(page.locator(".deputies [role=alert]")).to_contain_text(message)
 

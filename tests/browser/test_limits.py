@@ -62,6 +62,12 @@ async def test_form_shows_inherited_values_and_can_inherit_again(node, page):
     assert await save(node, page, path) == ({"hq": {"daily_bookings": 0, "passes_required": False}}, None)
 
 
+async def test_limit_of_two_and_a_half_hours_is_shown_in_hours(node, page):
+    await open_alices_limits(node, page, {"daily_minutes": 150})
+    await expect(page.locator("[name=daily_minutes]")).to_have_value("2.5")
+    await expect(page.locator("[name=daily_minutes_unit]")).to_have_value("hours")
+
+
 async def test_saving_limits_keeps_a_colleagues_ban_and_other_edits(node, page):
     path = await open_alices_limits(node, page, {"horizon_days": 90})
     policies = [{"space_id": name, "policy": {"horizon_days": 7}} for name in ("hq", "berlin")]

@@ -113,7 +113,7 @@ async def unconfirmed_sale(node, page):
     await page.route("**/api/v1/admin/passes", line.carry)
     await page.goto(str(node.client.make_url("/#/desk/passes")))
     await sell_pack(page)
-    await expect(dialog(page)).to_contain_text("Press again here")
+    await expect(dialog(page)).to_contain_text("Press the same button again")
     line.loses_answers = False
     return balance
 
@@ -148,7 +148,7 @@ async def test_second_press_repeats_a_change_with_its_consent(node: Node, page) 
     await dialog(page).get_by_role("radio", name="Cancel them").check()
     await page.route("**/api/v1/admin/spaces/hq/**", line.carry)
     await press_in_dialog(page, "Apply (1 booking)")
-    await expect(dialog(page)).to_contain_text("Press again here")
+    await expect(dialog(page)).to_contain_text("Press the same button again")
     line.loses_answers = False
     await press_in_dialog(page, "Add")
     await expect_no_dialog(page)

@@ -170,3 +170,20 @@ async def test_unclear_encoding_is_chosen_by_the_names_that_it_gives(node, page)
     )
     await expect(form.locator("tr[data-action=added]").first).to_contain_text("Ondřej Dvořák")
     await assert_no_sideways_scroll(page)
+
+
+async def test_corrected_file_at_the_same_path_replaces_the_preview(node, page, tmp_path):
+    """A file that is passed as bytes always counts as new, so this one is chosen by its path."""
+    await open_admin_view(page, "tables")
+    form, path = page.locator(".table-import"), tmp_path / "desks.csv"
+    await form.locator("[name=what]").select_option("seats")
+    await form.locator("[name=space]").select_option("hq")
+    for label in ("Wnidow", "Window"):
+        path.write_text(f"Desk\n{label}\n", encoding="utf-8")
+        await form.locator("[name=file]").set_input_files(path)
+        await expect(form.locator("[data-act=import]")).to_have_count(0)
+        await form.get_by_role("button", name="Check the file").click()
+        await expect(form.locator("tr[data-action=added]")).to_contain_text(label)
+    await form.locator("[data-act=import]").click()
+    await expect(form).to_contain_text("Imported.")
+    assert node.replica.state.spaces.by_id["hq"].seats[-1].label == "Window"

@@ -51,6 +51,7 @@ async def test_only_opted_in_users_are_shown_by_name(
     await expect(page.locator(".toast")).to_be_visible()
     followed = await (await node.get("/api/v1/me/colleagues", alice)).json()
     assert [each["login"] for each in followed["colleagues"]] == ["bob"]
+    await expect(page.locator(".book-near").get_by_role("button", name=near)).to_be_visible()
 
     await page.evaluate("location.hash = '#/account'")
     await expect(page.locator("section.colleagues .item")).to_contain_text("bob")

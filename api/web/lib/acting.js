@@ -1,7 +1,11 @@
 // The person for whom a deputy books. The choice lasts in this tab until log-out.
 
 import { knows, translate } from "./i18n.js";
+import { Listeners } from "./listeners.js";
 import { ACTING, user } from "./session.js";
+
+/** The listeners that are called when a person has withdrawn the user's right to book for them. */
+export const withdrawals = new Listeners();
 
 /** Return the ID of the represented person, or "" if the user books for themselves. */
 export const actingFor = () => (user() && sessionStorage.getItem(ACTING)) || "";

@@ -15,6 +15,7 @@ A tidy space hides the faults that appear where two features meet. So `hq` gets,
 
 from __future__ import annotations
 
+from deskraft.statemachine.record import CELL_MS
 from tests.api.conftest import PASSWORD, Node
 from tests.api.support.accounts import create_clerk, id_of
 from tests.api.support.delivery import open_mail_sink
@@ -119,6 +120,13 @@ class Coworking:
         await goto_as(page, str(self.node.client.make_url(f"/#/{route}")), login, PASSWORD)
         await expect(page.locator(".skeleton")).to_have_count(0)
         return page
+
+    def assert_no_ended_slot_was_booked(self) -> None:
+        """The API lets staff book a stay that began earlier, but no screen offers that."""
+        state = self.node.replica.state
+        for booking in state.bookings.by_id.values():
+            first_slot_end = booking.start_cell + state.spaces.by_id[booking.space_id].slot_cells
+            assert booking.created_at_ms < first_slot_end * CELL_MS, booking
 
     def bookings(self) -> list[tuple[str, str]]:
         """Return the login and the seat of each live booking, oldest first."""

@@ -37,11 +37,12 @@ function moveRow(space, { seats, zone, to, rules_of: rulesOf }) {
 
 /** Return whether a preview has anything to show. */
 export const hasEffects = (preview) =>
-  preview.affected + preview.fixed_desks.length + preview.outsider_count > 0;
+  preview.affected + preview.fixed_desks.length + preview.outsider_count + preview.outsider_desks.length > 0;
 
 /** List the effects on zones, fixed desks, outsiders and staff. `names` maps the outsiders' IDs to their names. */
 export function effectsList(space, preview, names) {
   const { zone_moves: moves, assignments: ended, fixed_desks: kept, outsiders = [], staff = [] } = preview;
+  const { outsider_desks: outsiderDesks = [] } = preview;
   const outsiderRow = (each) =>
     row(
       { outsider: each.id },
@@ -57,6 +58,7 @@ export function effectsList(space, preview, names) {
     listed(t("endsFixed", { number: ended.length }), ended.map(deskRow)),
     listed(t("keepsFixed", { number: kept.length }), kept.map(deskRow)),
     listed(t("outsiders", { number: preview.outsider_count }), outsiders.map(outsiderRow)),
+    listed(t("outsiderDesks", { number: outsiderDesks.length }), outsiderDesks.map(deskRow)),
     staff.length > 0 && el("p", { text: t("staffLeaves", { names: staff.map(nameOf).join(", ") }) }),
   ];
 }

@@ -143,7 +143,7 @@ async function store(held, draft, report) {
     method: "POST",
     path: "/seat-changes",
     body: { add: added, change: changed },
-    title: t("save"),
+    title: t("tab.plan"),
   };
   if (added.length + changed.length && !(await change(held, wish))) return false;
   Object.assign(held, await readSpace(held.id));

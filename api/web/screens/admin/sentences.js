@@ -17,10 +17,11 @@ export const UNITS = {
   bookings: { bookings: 1 },
 };
 
-/** Convert a stored number to the largest unit that divides it evenly: 1200 minutes become 20 hours. */
+/** Convert a stored number to the largest unit that divides it evenly, or to quarter hours: 150 minutes are 2.5 hours. */
 function inUnits(stored, units) {
+  const step = (unit) => (unit === "hours" && stored > units.hours ? units.hours / 4 : units[unit]);
   const [unit] = Object.keys(units)
-    .filter((each) => stored % units[each] === 0)
+    .filter((each) => stored % step(each) === 0)
     .slice(-1);
   return { count: stored / units[unit], unit };
 }
@@ -62,7 +63,7 @@ export function numberSetting(name, stored, { units, usual, max = MAX_STORED, st
   const { count, unit: chosen } = inUnits(stored || usual, units);
   const number = numberInput({
     name,
-    value: count,
+    value: count.toLocaleString(locale(), { useGrouping: false }),
     isDecimal: true,
     "aria-label": `${title}: ${translate("passes.amount")}`,
   });

@@ -224,7 +224,7 @@ export async function reviseSpace(held, draft) {
   const { days, opens, closes, ...body } = changedOf(draftOf(held.space), withSlot(draft, held.space.seats));
   if (days || opens || closes) body.hours = weekOf(draft);
   if (!Object.keys(body).length) return true;
-  if (!(await change(held, { body, title: t("save") }))) return null;
+  if (!(await change(held, { body, title: t("tab.general") }))) return null;
   Object.assign(held, await readSpace(held.id));
   return true;
 }

@@ -36,6 +36,7 @@ const TYPES = [
 ];
 const BY_ONESELF = ["waitlist.joined", "waitlist.left"];
 const WITH_REASON = ["booking.cancelled", "booking.declined", "booking.affected", "assignment.affected"];
+const MOVES = { "time-zone": "booking.clocks-changed", ended: "booking.ended" }; // By the cause of the move.
 const MAX_ITEMS = 50;
 const DEBOUNCE_MS = 150;
 
@@ -152,7 +153,7 @@ function itemsOf(events) {
       const type = event.type
         .replace("deskraft.", "")
         .replace("meeting.notified", `meeting.${event.data.notice}`)
-        .replace("booking.moved", event.data.cause === "time-zone" ? "booking.clocks-changed" : "$&");
+        .replace("booking.moved", MOVES[event.data.cause] ?? "$&");
       const isOwn = event.data.by_user_id === inbox.userId || BY_ONESELF.includes(type);
       return { ...event, type, isOwn, index: Number(event.id.split(".")[0]) };
     })

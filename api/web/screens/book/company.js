@@ -93,7 +93,7 @@ export class Company {
     const team = new Set(week.data?.days.flatMap((each) => each.team.map(({ login }) => login)));
     const rank = (person) => Number(person.followed) + Number(team.has(person.login));
     const shown = people.toSorted((one, other) => rank(other) - rank(one)).slice(0, this.limit);
-    if (week.hasTeam) this.drawNear(shown);
+    this.drawNear(week.hasTeam ? shown : []);
     const before = this.rows;
     this.rows = new Map(
       shown.map((person) => {
@@ -197,6 +197,7 @@ export class Company {
     await api.put(COLLEAGUES, { logins: person.followed ? rest : [...rest, person.login] });
     this.followed = null;
     toast(translate(person.followed ? "book.unfollowed" : "book.followed", { who: nameOf(person) }));
+    await this.week.live.load(); // The week says whether the user has a team.
     this.read(0);
   }
 

@@ -94,7 +94,11 @@ export class Member {
     this.stops.push(line.stop);
     if (!this.preferences?.represents.length) return { ...line, nodes: [line.node] };
     const acting = actingLine(this.preferences.represents, () => state.setWhom(""));
-    state.onChange(({ cause }) => cause === "person" && acting.draw());
+    state.onChange(({ cause }) => {
+      if (cause !== "person") return;
+      acting.draw();
+      line.reload();
+    });
     return { ...line, nodes: [acting.node, line.node] };
   }
 

@@ -141,7 +141,7 @@ export function bestRow({ bookings, day, deskRows, habits, hours, seed }, wanted
   const wanted = day.space.seats.find(({ id }) => id === wantedIds.find(Boolean));
   const similarIds = wanted ? seats.filter(hasFeaturesOf(wanted)).map(({ id }) => id) : [];
   const ids = [...wantedIds, ...habitIds.filter((id) => !similarIds.length || similarIds.includes(id))];
-  return day.rowOf.get(bestDesk(day.space, seats, ids, seed)?.id);
+  return day.rowOf.get(bestDesk(day.space, seats, ids, { seed })?.id);
 }
 
 /**

@@ -7,6 +7,7 @@ import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { button } from "../../lib/ui.js";
+import { represented } from "./acting_line.js";
 
 const FAVOURITES = "/api/v1/me/favourites";
 
@@ -16,8 +17,8 @@ const bodyOf = ({ items }) => ({ seats: items.map(({ space_id, seat_id }) => ({ 
 
 export class Preferences {
   static async read() {
-    const [favourites, deputies] = await Promise.all([api.get(FAVOURITES), api.get("/api/v1/me/deputies")]);
-    return new Preferences(favourites.items, deputies.represents);
+    const [favourites, represents] = await Promise.all([api.get(FAVOURITES), represented()]);
+    return new Preferences(favourites.items, represents);
   }
 
   constructor(favourites, represents) {

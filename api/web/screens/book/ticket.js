@@ -21,13 +21,13 @@ export function ticketView({ booking, moved, isHere }, context) {
   const zone = foreignZone(space.timezone, booking.starts_at);
   const next = nextStep(state, booking, isHere);
   const heading = headingOf(booking, moved);
-  const features = seat && featuresOf(space, seat);
+  const [features, ...details] = [seat && featuresOf(space, seat), seat?.floor].filter(Boolean);
   const when = whenOf(space, booking);
   const nodes = [
     el("header", {}, heading, actionsOf(context, booking, "⋯")),
     fact("calendar", when, [zone, member.forOther(booking), ...termsOf(booking)]),
     fact("map", space.name, [space.address, space.contact]),
-    features && fact("seat", features, [seat.floor]),
+    features && fact("seat", features, details),
     next && el("p", { class: booking.check_in_by ? "warn" : "quiet" }, withTimes(next)),
     planOf(state.day, booking),
     el("footer", {}, wayBack(context, booking, moved), button(translate("book.finish"), close, "main")),

@@ -25,6 +25,8 @@ export class SeatOffer {
   hours = null;
   /** @type {any[]} The user's live bookings. */
   bookings = [];
+  /** @type {any} */
+  coming = null;
   isTimeChosen = false;
   warning = el("p", { class: "warn", role: "status" });
 
@@ -57,8 +59,9 @@ export class SeatOffer {
 
   isFree = (first, last) => this.day.over(this.row, first, last) === "free";
 
-  /** Show a newly read day. Return whether it has any time left. */
-  show(day, bookings) {
+  /** Show a newly read day. `coming` is the user's later booking of the seat. Return whether any time is left. */
+  show(day, bookings, coming) {
+    this.coming = coming;
     const kept = this.isTimeChosen && this.hours && day.sameHours(this.day, this.hours);
     this.day = day;
     this.bookings = bookings;
@@ -98,7 +101,10 @@ export class SeatOffer {
     const label = place.here
       ? translate("door.take", { until: endName(place.ends_at) })
       : translate("book.confirm");
-    setText(this.button, label);
+    // A member who comes early must not take this button for the check-in.
+    const isEarly = place.here && place.ends_at === this.coming?.starts_at;
+    this.button.classList.toggle("main", !isEarly);
+    setText(this.button, isEarly ? translate("door.takeExtra", { until: endName(place.ends_at) }) : label);
     this.cost?.update({ seat_id: place.seat_id, starts_at: place.starts_at, slots: place.slots });
   }
 

@@ -20,9 +20,6 @@ export const OWN_EVENTS = [
   "deskraft.passes",
 ];
 
-/** Fetch the people for whom the user may book, as [{id, login}]. */
-export const represented = async () => (await api.get("/api/v1/me/deputies")).represents;
-
 /**
  * Fetch the upcoming bookings, series, waitlist entries and fixed desks of the user, or of the represented user with
  * the id `whose`. In the result, `bookings` is sorted by start, and `series` is keyed by booking id.

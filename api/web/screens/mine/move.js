@@ -28,6 +28,7 @@ import { closedText, otherHoursText, reasonOf, unavailableText } from "../book/s
 import { summaryLines } from "../book/summary.js";
 import { confirmIfFinal } from "../book/terms.js";
 import { TimeChoice } from "../book/time_choice.js";
+import { marked, stillClosed } from "../desk/zones.js";
 import { sendBooking } from "../outcome/index.js";
 import { costLine } from "../passes/cost.js";
 import { isWithin, unpayableSeats } from "../passes/unpayable.js";
@@ -45,13 +46,14 @@ import { mayMove, mayMoveBack, policyAt } from "./terms.js";
  * @param {any} booking
  * @param {() => unknown} done
  * @param {{ id: string, earlier: number, later: number } | null} series
+ * @param {{ name?: string, closedZones?: string[] }} owner what staff must know about the booking's owner
  */
-export function openMove(booking, done, series = null) {
+export function openMove(booking, done, series = null, { name = "", closedZones = [] } = {}) {
   const space = spaceOf(booking.space_id);
   const choice = new Choice();
   choice.setPlace(booking);
   /** @type {any} `hours` and `seat` are what the dialog offers for the user's `choice`. */
-  const form = { booking, space, done, series, choice, day: null, hours: null, seat: null };
+  const form = { booking, space, done, series, closedZones, choice, day: null, hours: null, seat: null };
   form.head = new DayHead((date) => {
     choice.date = date;
     loadDay(form);
@@ -84,6 +86,7 @@ export function openMove(booking, done, series = null) {
   const content = el(
     "div",
     { class: "move" },
+    name && el("p", {}, el("b", { text: name })),
     el(
       "p",
       { class: "quiet" },
@@ -109,6 +112,7 @@ export function openMove(booking, done, series = null) {
     key: () => choice.date,
     read: (signal) => readDay(form, signal),
     draw: (data) => drawChoices(Object.assign(form, data)),
+    everyMinute: "read",
   });
   opened.addEventListener("close", form.live.stop);
   guard(content, () => !form.confirm.disabled);
@@ -190,12 +194,13 @@ function drawChoices(form) {
   const isRefused = (first, last) => Boolean(refusalAt(form, first, last));
   form.time.draw({ day, hours, countFree, ...day.limits(row), isRefused });
   const seats = seatsAt(form, hours.first, hours.last);
-  form.seat = bestDesk(space, seats, [choice.seatIn(space), booking.seat_id]);
+  const closedZones = stillClosed(space, form.closedZones, day.slots[hours.first].starts_at);
+  form.seat = bestDesk(space, seats, [choice.seatIn(space), booking.seat_id], { closedZones });
   const nameOf = (seat) =>
     [seatName(space.id, seat.id, seat.label), featuresOf(space, seat)].filter(Boolean).join(" · ");
   setOptions(
     form.seats,
-    seats.map((seat) => [seat.id, nameOf(seat)]),
+    seats.map((seat) => [seat.id, marked(nameOf(seat), space, seat, closedZones)]),
     form.seat?.id,
   );
   const parts = [form.time.node];

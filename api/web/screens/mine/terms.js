@@ -61,10 +61,11 @@ function bookingDeadlineText(booking) {
   return isEarlier ? deadlineText(coming, startsAt, { isRequest: true }) : deadlineText(present, startsAt);
 }
 
-function costText({ paid, will_cost: coming }) {
+function costText({ paid, will_cost: coming, cancelled_at: cancelledAt }) {
   if (coming?.amount === 0) return translate("terms.willBeRefunded");
   if (coming) return translate("terms.willCost", { amount: amountText(coming.amount, coming.unit) });
-  const key = paid?.not_covered ? "terms.notCovered" : "terms.paid";
+  const uncovered = cancelledAt ? "terms.invoiced" : "terms.notCovered";
+  const key = paid?.not_covered ? uncovered : "terms.paid";
   return paid && translate(key, { amount: amountText(paid.amount, paid.unit) });
 }
 

@@ -1,5 +1,6 @@
 // The link from "My bookings" to the user's passes.
 
+import { actingFor } from "../../lib/acting.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -19,9 +20,12 @@ export function passesLink() {
     hidden: true,
   });
   const update = async () => {
-    node.hidden = !(
-      (await spaces([])).some(requiresPasses) || (await api.get("/api/v1/me/passes?limit=1")).balances.length
-    );
+    node.hidden =
+      Boolean(actingFor()) ||
+      !(
+        (await spaces([])).some(requiresPasses) ||
+        (await api.get("/api/v1/me/passes?limit=1")).balances.length
+      );
   };
   // Ignore errors, because the screen already reports a failure to load.
   return { node, update: () => update().catch(() => {}) };

@@ -13,6 +13,7 @@ import { dayName, daysAfter, hoursName, today } from "../../lib/time.js";
 import { button, refusalText } from "../../lib/ui.js";
 import { face } from "../book/faces.js";
 import { closedText } from "../book/sentences.js";
+import { takeBack } from "../mine/assignments.js";
 import { bookingActions } from "../mine/booking_actions.js";
 import { closedTimeText, outlastsMembership } from "../mine/labels.js";
 import { titleOf } from "../mine/rows.js";
@@ -44,7 +45,7 @@ export const isBeyondHorizon = (day) => ["beyond-horizon", "after-last-day"].inc
 
 /** Return the days that get a row: those that are bookable or hold something of the member's, and always the first. */
 export function listedDays(days) {
-  const holdsSomething = (day) => day.bookings.length > 0 || day.fixed_desk || day.waiting;
+  const holdsSomething = (day) => day.bookings.length > 0 || day.fixed_desk || day.given_away || day.waiting;
   return days.filter((day, at) => at === 0 || !isBeyondHorizon(day) || holdsSomething(day));
 }
 
@@ -165,7 +166,8 @@ function undoButton(week, { date }, desk) {
 function unbookedParts(week, day) {
   const fixed = day.fixed_desk;
   let parts;
-  if (day.offer) parts = offerParts(week, day);
+  if (day.given_away && !day.waiting) parts = givenAwayParts(week, day);
+  else if (day.offer) parts = offerParts(week, day);
   else if (fixed && !day.refusal) parts = fixedParts(week, day);
   else parts = refusalParts(week, day);
   if (fixed?.unavailable)
@@ -183,6 +185,18 @@ function fixedParts(week, { date, fixed_desk: fixed }) {
     title: `${yours} ${fixed.seat_label}, ${dayName(date, "weekday")}`,
   });
   return { time: fixed, remark: yours, notes: [note([elsewhere(week, fixed)])], buttons: link };
+}
+
+/** @returns {DeskParts} */
+function givenAwayParts(week, { date, given_away: desk }) {
+  const act = () => week.change(() => takeBack({ ...desk, id: desk.assignment_id }, date, date));
+  const subject = `${desk.seat_label}, ${dayInWords(date)}`;
+  const attributes = { data: { name: `${date} book`, act: "reclaim", writes: "" } };
+  return {
+    remark: translate("week.givenAway", { seat: desk.seat_label }),
+    notes: [],
+    buttons: rowButton(translate("assignments.takeBack"), subject, act, "week-book", attributes),
+  };
 }
 
 /** @returns {DeskParts} */
@@ -214,8 +228,8 @@ function reasonText(week, refusal) {
 }
 
 /** Say why the member's passes do not pay for a day, or return "". The week says it once for all days with that reason. */
-export const noPassText = (week, { refusal, waiting }) =>
-  refusal?.code === "no-pass" && !waiting ? reasonText(week, refusal) : "";
+export const noPassText = (week, { refusal, waiting, given_away: givenAway }) =>
+  refusal?.code === "no-pass" && !waiting && !givenAway ? reasonText(week, refusal) : "";
 
 /** @returns {DeskParts} */
 function refusalParts(week, day) {

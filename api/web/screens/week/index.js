@@ -128,7 +128,7 @@ export class Week {
     const booked = body.days.flatMap((day) => day.bookings.map((booking) => booking.space_id));
     await spaces([body.space_id, ...booked]);
     this.spaceId = body.space_id;
-    const hasFixedDesk = body.days.some((day) => day.fixed_desk);
+    const hasFixedDesk = body.days.some((day) => day.fixed_desk || day.given_away);
     const isRegular = body.has_habit && (body.has_colleagues || body.regular_days >= CUSTOMER_HABIT_DAYS);
     this.isWanted ??= Boolean(isRegular || hasFixedDesk || body.team_size || this.whom);
     return body;
@@ -163,7 +163,8 @@ export class Week {
     if (!this.isWanted) return;
     for (const place of places.filter((each) => each.space_id === this.spaceId)) {
       const day = days.find(({ date }) => date === dateOf(localText(Date.parse(place.starts_at), timezone)));
-      if (day?.time && [usual, day.offer?.seat_id].includes(place.seat_id)) this.readIn(1);
+      const isOffered = day?.time && [usual, day.offer?.seat_id].includes(place.seat_id);
+      if (isOffered || day?.given_away?.seat_id === place.seat_id) this.readIn(1);
       else if (day && (teamSize || this.whom || day.refusal)) this.readIn(TEAM_SPREADS, TEAM_WAIT_MS);
     }
   }

@@ -101,7 +101,7 @@ export function rules(guide) {
       const policy = { ...limits.read(), ...sale?.read() };
       const horizon_days = Math.max(ROOM_HORIZON_DAYS, policy.horizon_days ?? 0);
       const ofRooms = guide.limitsRooms && { room_policy: { horizon_days } };
-      return change(held, { body: { policy, ...ofRooms }, title: t("save") });
+      return change(held, { body: { policy, ...ofRooms }, title: t("tab.rules") });
     },
   };
 }
