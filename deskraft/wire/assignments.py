@@ -36,13 +36,13 @@ class AssignmentView(Struct, frozen=True):
     outage: Annotated[OutageView | None, Meta(description="The next outage of the seat on these dates.")] = (
         None
     )
-    ends_with_membership: Annotated[
-        bool,
+    holders_last_day: Annotated[
+        Date | None,
         Meta(
-            description="`until` is the holder's last day, and may precede `from`. "
-            "The desk goes on if that day is cleared, unless it has a successor."
+            description="The last day of the holder's membership, if the desk would last longer. "
+            "The holder and deputies also get it as `until`, which may then precede `from`."
         ),
-    ] = False
+    ] = None
 
 
 class AssignmentsView(Struct, frozen=True):

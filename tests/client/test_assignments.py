@@ -44,7 +44,7 @@ def test_freeing_fixed_desk_for_a_day_needs_no_id_if_only_one_assignment_matches
 
 
 def test_assigning_a_leavers_desk_says_that_it_is_shortened(deskraft: Shell, node: FakeNode) -> None:
-    leavers = DESK | {"until": "2026-12-10", "ends_with_membership": True}
+    leavers = DESK | {"holders_last_day": "2026-12-10"}
     node.on("GET /api/v1/people/bob", ok({"id": "u2", "login": "bob"}))
     node.on("GET /api/v1/spaces/hq", ok(SPACE))
     node.on(f"GET {ALL}", ok({"items": [leavers]}))
@@ -59,7 +59,7 @@ def test_last_day_lists_the_later_desks_and_bookings(deskraft: Shell, node: Fake
     node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
     node.on(f"POST {user}/last-day", ok({}))
     node.on(
-        "GET /api/v1/assignments", ok({"items": [DESK | {"seat_id": "F1", "ends_with_membership": True}]})
+        "GET /api/v1/assignments", ok({"items": [DESK | {"seat_id": "F1", "holders_last_day": "2026-01-01"}]})
     )
     node.on(f"GET {user}/bookings", ok({"items": [BOOKING], "next": None}))
     day = BOOKING["starts_at"][:10]

@@ -8,7 +8,7 @@ from datetime import date
 from msgspec.structs import replace
 
 from deskraft.api.core.local_time import window_of
-from deskraft.api.core.views.last_days import as_known_to
+from deskraft.api.core.views.last_days import as_known_to, reads_as_staff
 from deskraft.api.core.views.people import person_view
 from deskraft.api.core.views.serializers import outage_view
 from deskraft.node.seat_usage import range_bits, runs_of
@@ -52,15 +52,19 @@ def assignment_view(
 ) -> AssignmentView:
     """Return the view of a fixed desk assignment. With `past`, include released dates before today.
 
-    With a reader, the desk ends on its holder's last day, if that reader may know the day.
+    With a reader, the view has the holder's last day, if that reader may know it. A member is promised nothing
+    beyond that day. Staff get the stored end, which holds again if the day is cleared.
     """
     store, user = state.assignments, state.accounts.users.get(assignment.user_id)
     holder = person_view(user) if user is not None and user.login_key else None
     is_over = store.is_over(assignment, now_ms)
     today = store.today(assignment.space_id, now_ms)
-    stored_last_day = assignment.last_day
+    holders_last_day = 0
     if reader_id and not is_over:
-        assignment = counted_desk(as_known_to(state, reader_id, assignment.user_id), assignment)
+        counted = counted_desk(as_known_to(state, reader_id, assignment.user_id), assignment)
+        holders_last_day = counted.last_day if counted.last_day < assignment.last_day else 0
+        if not reads_as_staff(state, reader_id, assignment.user_id):
+            assignment = counted
     coming = () if is_over else within(assignment.released, today, assignment.last_day)
     ranges = assignment.released if past else coming
     released = [
@@ -89,7 +93,7 @@ def assignment_view(
         status="ended" if is_over else "active",
         released=released,
         revision=assignment.revision,
-        ends_with_membership=assignment.last_day < stored_last_day,
+        holders_last_day=date_text(holders_last_day) if holders_last_day else None,
     )
 
 

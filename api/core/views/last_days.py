@@ -23,15 +23,18 @@ class _ToldDepartures(DepartureStore):
         return self.told_day_of(user_id)
 
 
+def reads_as_staff(state: State, reader_id: str, owner_id: str) -> bool:
+    """Return whether the reader is staff or an administrator, and reads about somebody else."""
+    return reader_id != owner_id and tends_some_desk(state, reader_id)
+
+
 def as_known_to(state: State, reader_id: str, owner_id: str) -> State:
     """Return the state for a read about the owner. A list's last day counts only if other staff read.
 
     The result may be a shallow copy, which must not be changed.
     """
     departure = state.departures.by_user.get(owner_id)
-    if departure is None or not departure.by_list:
-        return state
-    if reader_id != owner_id and tends_some_desk(state, reader_id):
+    if departure is None or not departure.by_list or reads_as_staff(state, reader_id, owner_id):
         return state
     known = copy(state)
     known.departures = _ToldDepartures(state.departures)

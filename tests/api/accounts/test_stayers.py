@@ -268,7 +268,8 @@ async def test_no_read_of_the_member_changes_when_a_list_sets_a_date(office):
     assert await members_reads(office) == before
     events = [to_public_event(event) for _, _, event in office.state.feed.after(since, 100)]
     assert [event.users for event in events if event.type.endswith("last-day-set")] == [()]
-    assert (await office.desks())[0]["until"] == office.day(2)
+    (desk,) = await office.desks()
+    assert (desk["until"], desk["holders_last_day"]) == (None, office.day(2))
 
     await office.set_last_day(None)
     assert await members_reads(office) == before
@@ -285,7 +286,7 @@ async def test_member_is_told_an_administrators_date_and_is_promised_nothing_lat
     assert (await office.get("/api/v1/me"))["last_day"] == office.day(2)
     assert await bell(office) == [("user.last-day-set", office.day(2))]
     (desk,) = (await office.get("/api/v1/assignments"))["items"]
-    assert (desk["until"], desk["ends_with_membership"]) == (office.day(2), True)
+    assert (desk["until"], desk["holders_last_day"]) == (office.day(2), office.day(2))
     assert (await office.get("/api/v1/me/passes"))["balances"][0]["plan"]["ends"]
     days = (await office.get(f"{WEEK}?space_id=hq"))["days"]
     assert [day["date"] for day in days if day.get("fixed_desk")] == [office.day(n) for n in range(3)]

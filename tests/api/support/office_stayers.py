@@ -80,7 +80,7 @@ class Stayer:
         assert booking["status"] == "confirmed", f"{self} lost a booking"
         desks = (await office.get(f"{API}/assignments?user_id={self.user_id}"))["items"]
         ends = [desk["until"] for desk in desks]
-        assert ends == [self.desk_until] or (ends and profile["last_day"]), f"{self} lost the fixed desk"
+        assert ends == [self.desk_until], f"{self} lost the fixed desk"
 
     def __str__(self):
         return f"{self.name} ({self.story})"

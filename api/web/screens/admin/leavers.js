@@ -54,7 +54,7 @@ async function laterHoldings(who, input) {
   const draw = () => {
     const day = input.value;
     const later = upcoming.filter((booking) => dateOf(booking.starts_at) > day);
-    const reaching = desks.filter((desk) => !desk.until || desk.until > day || desk.ends_with_membership);
+    const reaching = desks.filter((desk) => !desk.until || desk.until > day);
     const parts = [
       part(
         "desks",

@@ -86,11 +86,13 @@ export async function assign({ space, date }, person = null) {
   );
   const warnings = el("div", { class: "warn", role: "status" });
   const isSucceeded = (desk) =>
-    desk.ends_with_membership &&
+    desk.holders_last_day &&
+    (!desk.until || desk.until >= from.value) &&
     desk.seat_id === seat.value &&
-    (!until.value || until.value > desk.until) &&
+    (!until.value || until.value > desk.holders_last_day) &&
     desk.weekdays.some((day) => days.read().includes(day));
-  const successionText = (desk) => words("succeeds", { name: nameOf(desk.user), date: dayName(desk.until) });
+  const successionText = (desk) =>
+    words("succeeds", { name: nameOf(desk.user), date: dayName(desk.holders_last_day) });
   const showWarnings = () => {
     const coming = (space.seats.find(({ id }) => id === seat.value)?.outages ?? []).filter(
       (outage) =>

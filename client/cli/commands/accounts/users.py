@@ -288,7 +288,7 @@ async def _later_holdings(client: Client, user_id: str, day: str) -> list[str]:
     lines = []
     with suppress(Refused):
         for desk in await client.assignments.mine(user_id=user_id):
-            if desk.ends_with_membership:
+            if desk.holders_last_day:
                 lines.append(f"  {desk.space_id}/{desk.seat_id}, a fixed desk")
         upcoming = client.people.bookings(user_id, when="upcoming")
         live = [booking async for booking in upcoming if booking.status in ("confirmed", "requested")]

@@ -251,7 +251,8 @@ def _table(found: list[Assignment]) -> Table:
     for desk in found:
         holder = "" if desk.user is None else render.person(desk.user)
         weekdays = "all" if len(desk.weekdays) == len(WEEKDAYS) else " ".join(desk.weekdays)
-        table.add_row(desk.space_id, desk.seat_id, holder, desk.first, desk.until or "", weekdays, desk.id)
+        until = desk.holders_last_day or desk.until or ""
+        table.add_row(desk.space_id, desk.seat_id, holder, desk.first, until, weekdays, desk.id)
     return table
 
 

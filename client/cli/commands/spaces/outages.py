@@ -73,7 +73,7 @@ async def confirm_assignment(
 
     def is_succeeded(desk: Assignment) -> bool:
         shares_a_weekday = not set(desk.weekdays).isdisjoint(weekdays or WEEKDAYS)
-        return desk.ends_with_membership and shares_a_weekday and (desk.until or first) < first
+        return shares_a_weekday and (desk.holders_last_day or first) < first <= (desk.until or first)
 
     with suppress(Refused, ValueError):
         space = await client.space(space_id)
@@ -83,7 +83,7 @@ async def confirm_assignment(
             (seat.label, outage) for seat in seats for outage in seat.outages if is_on_its_dates(outage)
         ]
         leavers = [
-            f"This shortens the fixed desk of {desk.user.login}, whose last day is {desk.until}."
+            f"This shortens the fixed desk of {desk.user.login}, whose last day is {desk.holders_last_day}."
             for desk in await client.assignments.of_space(space_id)
             if desk.seat_id == seat_id and desk.user and is_succeeded(desk)
         ]
