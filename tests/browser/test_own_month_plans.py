@@ -9,6 +9,7 @@ from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
 from tests.browser.support.dialogs import submit_dialog
+from tests.browser.support.first_run import visit_as_admin
 from tests.browser.support.front_desk import open_desk
 from tests.browser.support.navigation import open_admin_view
 from tests.browser.support.offices import sell_hours
@@ -122,3 +123,25 @@ async def test_page_says_what_a_group_owes_before_and_after_it_is_deleted(node, 
     await expect(page.locator("dialog .warn")).to_contain_text("will be invoiced")
     await page.locator("dialog").get_by_role("button", name="Cancel").click()
     await expect(page.get_by_role("button", name="Keep as is")).to_be_visible()
+
+
+async def test_member_and_owner_read_what_bookings_will_cost_after_a_flat_rate(node, open_page):
+    alice, admin = await sell_hours(node), await node.admin()
+    await node.user("bob")
+    alice_id = await id_of(node, alice)
+    limits = f"/api/v1/admin/users/{alice_id}/limits"
+    await called(
+        node, admin, limits, {"policies": [{"space_id": "hq", "policy": {"passes_required": False}}]}
+    )
+    await booked(node, alice, "A1", MONDAY, 10, slots=6)
+    await called(node, admin, limits, {"policies": []})
+    await called(node, admin, "/api/v1/admin/passes", {"user_id": alice_id, "unit": "desk_hour", "amount": 2})
+    mine = await own_screen(node, open_page, "mine")
+    await expect(mine.locator("main")).to_contain_text("Will cost 6 h of desk time when it begins")
+    page = await visit_as_admin(node, open_page, f"#/admin/people?id={alice_id}")
+    await page.get_by_role("button", name="Hand over").click()
+    dialog = page.locator("dialog[open]").last
+    await dialog.locator("[name=to]").fill("bob")
+    await dialog.get_by_role("button", name="Preview").click()
+    await expect(dialog).to_contain_text("bob pays with passes: 2 h of desk time.")
+    await expect(dialog).to_contain_text("bob will be invoiced, as “Not covered”: 4 h of desk time.")

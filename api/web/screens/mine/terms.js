@@ -64,7 +64,9 @@ function bookingDeadlineText(booking) {
 function costText({ paid, will_cost: coming, cancelled_at: cancelledAt }) {
   if (coming?.amount === 0) return translate("terms.willBeRefunded");
   if (coming) return translate("terms.willCost", { amount: amountText(coming.amount, coming.unit) });
-  const uncovered = cancelledAt ? "terms.invoiced" : "terms.notCovered";
+  // Passes that were drawn on a plan expire with its month. Those that a hand-over lacked belong to no plan.
+  const owed = paid?.expires_at ? "terms.notCovered" : "terms.unpaid";
+  const uncovered = cancelledAt ? "terms.invoiced" : owed;
   const key = paid?.not_covered ? uncovered : "terms.paid";
   return paid && translate(key, { amount: amountText(paid.amount, paid.unit) });
 }
