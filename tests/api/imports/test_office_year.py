@@ -15,6 +15,7 @@ from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.password_recovery import advice
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.seeds import seed_of_run
+from tests.api.support.office_mailboxes import office_with_mailboxes
 from tests.api.support.office_stayers import OfficeWithStayers
 from tests.api.support.office_year import SyncedOffice
 
@@ -203,3 +204,12 @@ async def test_model_without_ids_and_with_open_questions_notices_planted_bug(
     plant(monkeypatch)
     with pytest.raises(AssertionError, match=complaint):
         await SyncedOffice(node, seed=1, has_ids=False, answers_every=5).run(WEEKS, days_between=7)
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="The model has found gaps in the rules.")
+@pytest.mark.system
+@pytest.mark.parametrize(("seed", "has_ids"), [(1, True), nightly(2, False)])
+async def test_year_with_providers_and_shared_mailboxes_mails_only_true_readers(node, seed, has_ids):
+    async with office_with_mailboxes(node, seed, has_ids=has_ids) as office:
+        await office.run(WEEKS, days_between=7)
+    assert differences(node.replica.state) == []
