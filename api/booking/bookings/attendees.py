@@ -100,13 +100,18 @@ def edit_of(
     added = invitations_of(
         context, body.add_attendees, body.language, organiser_id, booking_ids, field="add_attendees"
     )
-    # A member who is already invited as a guest stays a guest, and so gets no second invitation.
+    # A member who is already invited as a guest stays a guest, and so gets no second invitation. That shows
+    # whose the address is, so the caller must know the member.
+    caller = state.accounts.users.get(context.identity().user_id)
+    may_know = caller and known_to(state, caller)
+    by_login = False
     leaving = set(map(identity_of, removed))
     as_guests = {
         owner.id: Invitee(name=guest.name, email=guest.email)
         for booking_id in booking_ids
         for key, guest in listed_in(state.meetings.by_booking.get(booking_id)).items()
         if guest.email and key not in leaving and (owner := unpaused_owner_of(state, guest.email))
+        if may_know and may_know(owner, by_login)
     }
     invitees = tuple(as_guests.get(invitee.user_id, invitee) for invitee in added.invitees)
     return AttendeeEdit(replace(added, invitees=invitees, network=_network_of(context)), tuple(removed))

@@ -141,3 +141,12 @@ async def test_rules_version_10_edits_equal_lists_and_keeps_lists_that_differ(ro
     state = room_office.node.replica.state
     edit = AttendeeEdit(Invitations((Invitee(**VICTOR),)))
     assert as_one_list(state, list(state.bookings.by_id.values()), edit) is None
+
+
+@pytest.mark.parametrize(("by", "is_merged"), [("alice", False), ("admin", True)])
+async def test_added_member_stays_a_guest_only_for_a_caller_who_knows_the_member(team, by, is_merged):
+    meeting = await team.book()
+    guest = {"name": "Somebody", "email": "bob@example.org"}
+    await team.send("put", f"{meeting}/attendees", {"attendees": [guest]})
+    edited = await team.send("patch", f"{meeting}/attendees", {"add_attendees": team.people("bob")}, by)
+    assert len(edited["attendees"]) == (1 if is_merged else 2)
