@@ -31,6 +31,7 @@ from deskraft.api.delivery.sinks.errors import invitation_errors
 from deskraft.api.spaces.spaces.schemas import GroupId
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
+from deskraft.statemachine.accounts.addresses import duplicated_by_invitation
 from deskraft.statemachine.accounts.registration.model import (
     AskToRegister,
     Invitation,
@@ -54,6 +55,7 @@ from deskraft.statemachine.limits import (
     MAX_SPACES,
 )
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from deskraft.wire.accounts import AuthOptionsView, InvitationsView, InvitationView
 from deskraft.wire.sso import ProviderNameView
 
@@ -83,6 +85,9 @@ class InviteBody(Body, frozen=True, omit_defaults=True):
         tuple[Name, ...],
         Meta(max_length=MAX_SPACES, description="Ids of the spaces where the invited people become staff."),
     ] = ()
+    insist: Annotated[
+        bool, Meta(description="Invite the address even if the staff list gives it to an account.")
+    ] = False
 
 
 class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
@@ -175,6 +180,7 @@ async def request_invitation(context: RequestContext, body: AskForInvitationBody
         "too-many-invitations",
         "too-many-codes",
         "address-declined",
+        "email-taken",
         "too-many-notifications",
         "no-room",
     ),
@@ -207,11 +213,26 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
         body.language,
         name,
         body.staff_of,
+        insists=body.insist and state.version >= SINCE["Invite.insists"],
     )
-    outcome = await submit(context, command, body)
+    try:
+        outcome = await submit(context, command, body)
+    except ApiError as refusal:
+        raise _with_listed_account(services.replica.state, refusal, command.address) from None
     assert isinstance(outcome.result, Invitation)
     view = _view(context, services.replica.state, outcome.result, with_code=True)
     return json_response(view, outcome.index, status=201)
+
+
+def _with_listed_account(state: State, refusal: ApiError, address: str) -> ApiError:
+    """Name the account to which the staff list gives the address, if that is the reason for the refusal."""
+    if refusal.code != "email-taken" or (user := duplicated_by_invitation(state, address)) is None:
+        return refusal
+    detail = (
+        f"The staff list gives {address} to the account {user.login}. "
+        "To invite a second account all the same, give --insist (`insist: true`)."
+    )
+    return ApiError(refusal.code, detail, extra_fields={"user_id": user.id})
 
 
 @ROUTES.get(

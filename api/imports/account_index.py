@@ -88,7 +88,7 @@ class AccountIndex:
         user_ids.append(state.accounts.users_by_login.get(login_key_of(identity.login), ""))
         for address in map(str.lower, (*identity.addresses, *identity.aliases)):
             user_ids += state.notifications.by_address.get(address, ())
-            user_ids += self._find("address", address)
+            user_ids += (user.id for user in self.listed_without_holding(address))
             user_ids.append(self.by_row_address.get(address, ""))
         user_ids += by_id
         if not (identity.is_name_lost and identity.addresses):
@@ -104,8 +104,16 @@ class AccountIndex:
         return sorted(users, key=attrgetter("created_at_ms"))[::-1]
 
     def listed_without_holding(self, address: str) -> Iterator[User]:
-        """Return the accounts that a list gave this address, but whose emails do not go there."""
-        return filter(None, map(self._state.accounts.users.get, self._find("address", address.lower())))
+        """Return the accounts that a list gave this address, but whose emails do not go there.
+
+        Leavers come last, because their listing keeps an address that has since gone to a colleague.
+        """
+        user_ids = sorted(self._find("address", address.lower()), key=self._is_leaver)
+        return filter(None, map(self._state.accounts.users.get, user_ids))
+
+    def _is_leaver(self, user_id: str) -> bool:
+        listing = listing_of(self._state, user_id)
+        return is_blocked(self._state, user_id) or listing.has_left or listing.is_unblocked
 
     def held_under_id(self, identity: Identity) -> Iterator[User]:
         """Return the accounts that a held row with this row's stable id may mean."""

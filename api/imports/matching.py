@@ -4,6 +4,9 @@ A row matches an account if they share an employee id, a login or an address, an
 Only a stable id lets a name change, because logins and addresses are passed on to new colleagues. Once a person has left, the id
 may be passed on too. The import asks about every other account that the row may mean.
 
+If a code has taken an account's listed address, that address alone proves nothing until the taker has
+another row.
+
 Without `hold`, a question refuses the file. So where a row can give nobody access, the import assumes the answer, and warns.
 """
 
@@ -16,13 +19,14 @@ from zlib import crc32
 from anyascii import anyascii
 
 from deskraft.api.auth.login_names import login_key_of
+from deskraft.api.core.transport.pacing import paced
 from deskraft.api.imports.account_index import AccountIndex
 from deskraft.api.imports.identity import Identity, id_key
 from deskraft.api.imports.new_logins import proposed_logins
 from deskraft.api.imports.person import StaffOptions
 from deskraft.api.imports.reader.errors import LineError, shortened
 from deskraft.api.imports.reader.table import Row
-from deskraft.statemachine.accounts.addresses import has_joined, is_released, owner_of
+from deskraft.statemachine.accounts.addresses import has_joined, is_released, owner_of, takers_of
 from deskraft.statemachine.accounts.store import name_key
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_blocked
@@ -42,7 +46,7 @@ class Match(NamedTuple):
 
 
 class Matcher:
-    """Matches the rows of one file. Call `reserve` for every row, and then `match`."""
+    """Matches the rows of one file. Call `reserve` for every row, then `reserve_taken`, and then `match`."""
 
     def __init__(self, state: State, index: AccountIndex, options: StaffOptions) -> None:
         self._state = state
@@ -51,6 +55,8 @@ class Matcher:
         self._names: set[str] = set()  # The `name_key` of each row.
         # Rows whose id matches an account but that still need confirmation, by name and login or address.
         self._unproved_jobs: dict[tuple[str, str], Identity] = {}
+        # The rows whose address has been taken, each with whether its person has left.
+        self._taken_rows: list[tuple[Identity, bool]] = []
         # The ids of the accounts that a row matches, each with the first such row whose person has not left.
         self.matched: dict[str, Identity | None] = {}
         # The ids of the accounts whose address is in the row of another person, according to an answer.
@@ -63,10 +69,18 @@ class Matcher:
         self._names.add(name_key(identity.name))
         if user := self.certain_match(identity, has_left=has_left):
             self._claim(user, identity, has_left=has_left)
+        elif self._listed_with_taken_address(identity):
+            self._taken_rows.append((identity, has_left))
         elif identity.has_stable_id and self._index.with_id(identity):
             for key in _person_keys(identity):
                 self._unproved_jobs.setdefault(key, identity)
         return user
+
+    async def reserve_taken(self) -> None:
+        """Reserve the accounts of the rows that came before the row of their address's taker."""
+        async for identity, has_left in paced(self._taken_rows):
+            if user := self.certain_match(identity, has_left=has_left):
+                self._claim(user, identity, has_left=has_left)
 
     def match(self, row: Row, identity: Identity, *, has_left: bool) -> Match:
         """Return the account that the row proves or that an answer chooses, or else the accounts to ask about."""
@@ -90,7 +104,7 @@ class Matcher:
             self.answered_addresses.update(map(str.lower, identity.addresses))
             return Match(user)
         match = self._match_by_answer(row, job, has_left=has_left)
-        if match.user is not None or self._options.hold:
+        if match.user is not None or self._options.hold or self._listed_with_taken_address(identity):
             return match
         return self._with_assumed_answers(row, job, match)
 
@@ -108,9 +122,28 @@ class Matcher:
 
     def certain_match(self, identity: Identity, *, has_left: bool = False) -> User | None:
         """Return the account that the row matches without a question, or None."""
+        if listed := self._listed_with_taken_address(identity):
+            is_settled = all(
+                taker.id in self.matched or is_blocked(self._state, taker.id)
+                for taker in takers_of(self._state, listed.id)
+            )
+            return listed if is_settled and self._agrees(listed, identity) else None
         for user in self._index.candidates(identity):
             if self._agrees(user, identity) and (has_left or not self._may_be_successor(user, identity)):
                 return user
+        return None
+
+    def _listed_with_taken_address(self, identity: Identity) -> User | None:
+        """Return the account whose listed address was taken, if the row has that, and no id or login."""
+        state = self._state
+        has_id = identity.employee_id and not identity.may_be_row_number
+        for address in identity.addresses:
+            for user in self._index.listed_without_holding(address):
+                if has_id and listing_of(state, user.id).employee_id:
+                    continue
+                is_named = identity.account_id or state.user_by_login_key(login_key_of(identity.login))
+                if not is_named and takers_of(state, user.id):
+                    return user
         return None
 
     def is_contested(self, user: User, identity: Identity) -> bool:
@@ -222,7 +255,12 @@ class Matcher:
     # --- questions that do not stop a list ---
 
     def waits_without_hold(self, identity: Identity, match: Match) -> bool:
-        """Return whether the row's question is about a leaver of another name, and about no active account's address."""
+        """Return whether the row's question is about a leaver of another name, and about no active account's address.
+
+        A row whose address was taken waits too.
+        """
+        if self._listed_with_taken_address(identity):
+            return True
         identity = self._job_to_ask_about(identity)
         leavers = [
             user
@@ -335,6 +373,8 @@ class Matcher:
 
     def _possible_accounts(self, identity: Identity, *, has_left: bool) -> Iterator[User]:
         """Yield the accounts that the row may mean, the most likely one first."""
+        if (listed := self._listed_with_taken_address(identity)) and listed.id not in self.matched:
+            yield listed
         for user in self._index.candidates(identity):
             # Beside the account's own row, the same name and address may be another contract or a namesake.
             is_alike = self._has_address(user, identity) and self._has_name(user, identity)

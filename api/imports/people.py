@@ -92,6 +92,7 @@ class StaffList:
             with suppress(LineError):
                 identity = identity_of(row)
                 self._returners.note(self.matcher.reserve(identity, has_left=bool(left)), identity, left)
+        await self.matcher.reserve_taken()
         if self._options.sync:
             await self.index.find_missing(self.matcher.matched)
 

@@ -21,7 +21,7 @@ from deskraft.api.imports.person import WARNINGS, Person, StaffOptions, preview_
 from deskraft.api.imports.plans import ROWS_A_TURN, Ledger, Plan
 from deskraft.api.imports.reader.table import Row, Table
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts.addresses import has_joined, has_lost_address, is_released
+from deskraft.statemachine.accounts.addresses import has_joined, has_lost_address, is_released, takers_of
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, AccountStatus, Listing, User
 from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.statemachine.imports.model import HeldRows, ImportPeople, JobPart, NewGroup, NewPerson
@@ -347,7 +347,9 @@ class Changes:
             detail = f"{address} belongs to another account, so {person.login} does not get it"
             ledger.warn(row, "email", "email-taken", detail, address)
             self.without_address.append(person)
-            return withheld
+            # The listing keeps an address that a code has taken, so that the next list finds the account.
+            is_taken = address.lower() == listed.lower() and takers_of(state, user_id)
+            return _Address(listed) if is_taken else withheld
         self._assigned.add(address.lower())
         if not holders:
             return _Address(listed=address, assigned=address)

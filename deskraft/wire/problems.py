@@ -176,3 +176,4 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     unit: LackingUnit = None
     renews_on: RenewsOn = None
     shortage: ShortageView | None = None
+    user_id: Annotated[str, Meta(description="The account to which the staff list gives an address.")] = ""

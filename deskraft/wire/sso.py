@@ -115,7 +115,7 @@ class ClaimedAccountView(Struct, frozen=True):
     """The existing account that has an applicant's email address or, with the status `same-login`, only the
     login.
 
-    `unused` means imported and never used: approving without a `login` opens such an account. `left` means blocked or deactivated.
+    `unused` means imported and never used. `left` means blocked or deactivated.
     """
 
     login: str
@@ -127,8 +127,8 @@ class ApplicantView(Struct, frozen=True):
     """A person whose first log-in awaits approval. `login` comes from an unverified claim; `address` is
     verified by the provider.
 
-    `preselected` is `link` if the `account` is proved to be this member's, and `create` if no account was
-    found. Otherwise it is null, and the administrator must choose.
+    `preselected` is `link` if the `account` is proved to be this person's, and approving without a `login`
+    then opens it. It is `create` if no account was found. Otherwise the administrator must choose.
     """
 
     id: str

@@ -36,12 +36,17 @@ def pause(tables: Tables, context: ApplyContext, user_id: str, cause: PauseCause
         _pause_listed(tables, settings)
         return
     if not addresses.has_left(tables, user_id):
-        for invitation_id in tuple(tables.registration.by_address.get(settings.address.lower(), ())):
-            context.work += PAUSE_WORK
-            tables.registration.drop(invitation_id)
+        end_invitations(tables, context, settings.address)
     put_pause(tables, context, settings, cause)
     if cause != "block" and not settings.pause:
         announce_pause(tables, context, user_id)
+
+
+def end_invitations(tables: Tables, context: ApplyContext, address: str) -> None:
+    """End the invitations to register that were mailed to the address."""
+    for invitation_id in tuple(tables.registration.by_address.get(address.lower(), ())):
+        context.work += PAUSE_WORK
+        tables.registration.drop(invitation_id)
 
 
 def _pause_listed(tables: Tables, settings: Notifications) -> None:
@@ -53,9 +58,7 @@ def _pause_listed(tables: Tables, settings: Notifications) -> None:
     status = tables.accounts.statuses.get(settings.user_id)
     listed = status.listing.address if status and status.listing else ""
     if listed and not addresses.is_former(settings, listed):
-        settings = replace(
-            settings, former_keys=(*settings.former_keys, addresses.address_key(listed))[-FORMER_ADDRESSES:]
-        )
+        settings = replace(settings, former_keys=with_key(settings.former_keys, listed))
     tables.notifications.put_settings(replace(settings, code_epoch=settings.code_epoch + 1))
 
 
@@ -63,17 +66,33 @@ def put_pause(tables: Tables, context: ApplyContext, settings: Notifications, ca
     """Store the pause of a confirmed or imported address, and end the account's own links and codes."""
     context.work += PAUSE_WORK
     tables.notifications.put_settings(_paused(settings, cause))
+    # The new cause must not hide an earlier one that a sign-on cannot undo.
+    if cause == "list" or settings.pause in ("list", "provider"):
+        require_code(tables, settings.user_id, settings.address)
     tables.accounts.drop_reset(settings.user_id)
     tables.registration.drop_of_account(settings.user_id)
 
 
+def require_code(tables: Tables, user_id: str, address: str) -> None:
+    """Remember that the address has been passed on, so that no sign-on gives it back to this account."""
+    settings = tables.notifications.settings.get(user_id)
+    if tables.version >= gates.SIGN_ON_RESTORES_NO_ADDRESS and settings is not None and address:
+        keys = with_key(settings.passed_on_keys, address)
+        tables.notifications.put_settings(replace(settings, passed_on_keys=keys))
+
+
+def with_key(keys: tuple[str, ...], address: str) -> tuple[str, ...]:
+    """Return the last FORMER_ADDRESSES of these address keys, with that of the address as the newest."""
+    return (*_without_key(keys, address), addresses.address_key(address))[-FORMER_ADDRESSES:]
+
+
+def _without_key(keys: tuple[str, ...], address: str) -> tuple[str, ...]:
+    return tuple(key for key in keys if key != addresses.address_key(address))
+
+
 def _paused(settings: Notifications, cause: PauseCause) -> Notifications:
-    former_keys = (*_other_former_keys(settings), addresses.address_key(settings.address))[-FORMER_ADDRESSES:]
+    former_keys = with_key(settings.former_keys, settings.address)
     return replace(settings, pause=cause, code_epoch=settings.code_epoch + 1, former_keys=former_keys)
-
-
-def _other_former_keys(settings: Notifications) -> tuple[str, ...]:
-    return tuple(key for key in settings.former_keys if key != addresses.address_key(settings.address))
 
 
 def note_return(tables: Tables, context: ApplyContext, user_id: str) -> None:
@@ -119,6 +138,7 @@ def take_over(tables: Tables, context: ApplyContext, user_id: str, address: str)
 
 def release(tables: Tables, context: ApplyContext, user_id: str, address: str) -> None:
     """End the links that were sent to an address which a staff list is taking from the account. The caller updates the listing."""
+    require_code(tables, user_id, address)
     settings = tables.notifications.settings.get(user_id)
     if settings is None or not address or settings.address.lower() != address.lower():
         return
@@ -201,7 +221,11 @@ def confirm(tables: Tables, context: ApplyContext, settings: Notifications) -> N
             settings, pause=None, mailed_since=""
         )  # The events of the pause are not mailed late.
     settings = replace(
-        settings, confirmed=True, revision=context.revision, former_keys=_other_former_keys(settings)
+        settings,
+        confirmed=True,
+        revision=context.revision,
+        former_keys=_without_key(settings.former_keys, settings.address),
+        passed_on_keys=_without_key(settings.passed_on_keys, settings.address),
     )
     tables.notifications.put_settings(settings)
     context.record(AddressConfirmed(settings.user_id, context.now_ms))

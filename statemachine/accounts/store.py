@@ -96,6 +96,8 @@ class AccountStore:
         self.users_by_name: dict[str, set[str]] = {}  # User ids by `name_key`. Only the API reads this index.
         # Maps each non-empty group to its members' ids, in the order of `statuses`.
         self.members: dict[str, dict[str, None]] = {}
+        # The sorted ids of the users to whom a staff list gives an address, by lower-case address.
+        self.by_listed_address: dict[str, tuple[str, ...]] = {}
         # Maps a deputy to the users that the deputy may book for. Empty inner dicts are removed.
         self.represents: dict[str, dict[str, None]] = {}
         # Maps a user to the users who follow that user's bookings. Empty inner dicts are removed.
@@ -168,17 +170,29 @@ class AccountStore:
         del self.groups[group_id]
 
     def put_account_status(self, account_status: AccountStatus) -> None:
-        """Store a user's account status and update the index of group members."""
+        """Store a user's account status and update the indexes of group members and listed addresses."""
         self._meter.charge(ACCOUNT_STATUS_WORK + len(account_status.groups))
         # Delete first, so that the dict stays in order of last change.
         self.drop_account_status(account_status.user_id)
         self.statuses[account_status.user_id] = account_status
         for group_id in account_status.groups:
             self.members.setdefault(group_id, {})[account_status.user_id] = None
+        if address := self.address_in_list(account_status.user_id):
+            user_ids = (*self.by_listed_address.get(address, ()), account_status.user_id)
+            self.by_listed_address[address] = tuple(sorted(user_ids))
+
+    def address_in_list(self, user_id: str) -> str:
+        """Return the lower-case address that the last staff list gave the user, or ""."""
+        status = self.statuses.get(user_id)
+        return status.listing.address.lower() if status and status.listing else ""
 
     def drop_account_status(self, user_id: str) -> None:
         """Remove a user's account status."""
         self._changes.note(user_id)  # Groups and staff rights decide the deadlines that bookings show.
+        if address := self.address_in_list(user_id):
+            listed_ids = self.by_listed_address.pop(address)
+            if other_ids := tuple(other_id for other_id in listed_ids if other_id != user_id):
+                self.by_listed_address[address] = other_ids
         before = self.statuses.pop(user_id, None)
         if self._replaced.is_open:
             self._replaced.statuses.setdefault(user_id, before)

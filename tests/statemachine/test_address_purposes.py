@@ -47,7 +47,7 @@ def purposes_of(state):
     [
         ("", "reset invitation named-invitation sign-on meeting"),
         ("relisted", "reset invitation named-invitation sign-on meeting"),
-        ("opts-out", "sign-on"),
+        ("opts-out", "reset invitation named-invitation sign-on meeting"),
         ("doubted", ""),
         ("blocked unblocked", "named-invitation"),
         ("joins", "reset sign-on security accounts booking meeting"),

@@ -26,7 +26,7 @@ def applicant_view(state: State, applicant: Applicant) -> ApplicantView:
         claims.display_name,
         list(claims.unverified_addresses),
         account,
-        preselected="create" if account is None else "link" if _is_proved_member(state, claims) else None,
+        preselected="create" if account is None else "link" if _may_link(state, claims) else None,
     )
 
 
@@ -43,15 +43,29 @@ def _found_account(state: State, claims: Claims) -> ClaimedAccountView | None:
     return ClaimedAccountView(user.login, user.display_name, status)
 
 
-def _is_proved_member(state: State, claims: Claims) -> bool:
-    """Return whether the provider and an active non-administrator have both proved one address."""
-    owner = addresses.owner_of(state, claims.address)
+def _may_link(state: State, claims: Claims) -> bool:
+    """Return whether the provider vouches for the found account's address, and nothing points to another.
+
+    An account in use must be a member's who has proved the address, as the provider has.
+    """
+    user = claimed_account(state, claims)
+    settings = user and state.notifications.settings.get(user.id)
+    claimed = [address.lower() for address in (claims.address, *claims.unverified_addresses)]
+    if user is None or settings is None or (address := settings.address.lower()) not in claimed:
+        return False
+    rivals = (state.user_by_login_key(claims.login_key), *addresses.listed_accounts(state, address))
+    if any(rival not in (None, user) for rival in rivals):
+        return False
+    provider = state.sso.providers[claims.provider_id]
+    is_verified = address == claims.address.lower()
+    if addresses.opens_by_address(state, user.id):
+        return is_verified or address.rpartition("@")[2] in provider.trusted_domains
     return (
-        owner is not None
-        and proves_address(state.sso.providers[claims.provider_id], claims)
-        and addresses.identifies_at_sign_on(state, owner.id)
-        and owner.role != "admin"
-        and claims.provider_id not in state.sso.by_user.get(owner.id, ())
+        is_verified
+        and proves_address(provider, claims)
+        and addresses.identifies_at_sign_on(state, user.id)
+        and user.role != "admin"
+        and claims.provider_id not in state.sso.by_user.get(user.id, ())
     )
 
 
@@ -67,8 +81,8 @@ def chosen_account(
     account = None if view is None else view.account
     is_proved = view is not None and view.preselected == "link"
     if login is None:
-        if account is None or not (is_proved or account.status == "unused"):
-            reason = "is needed unless this applicant waits, and a proved member or an unused account has the address"
+        if account is None or not is_proved:
+            reason = "is needed unless this applicant waits, and an account is preselected"
             raise ApiError("invalid-body", errors=[("/login", reason)])
         return account.login, True
     if existing is None and account is not None:

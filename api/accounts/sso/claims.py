@@ -39,12 +39,13 @@ def lacks_essentials(provider: Provider, token: Json, *, is_known: bool) -> bool
     return any(_claim(token, name) is None for name in required_claims)
 
 
-def lacks_profile(provider: Provider, token: Json) -> bool:
-    """Return whether the ID token lacks a display name or an address that the provider marks as verified, which the userinfo endpoint might supply.
+def lacks_profile(provider: Provider, token: Json, *, is_known: bool) -> bool:
+    """Return whether the ID token lacks an address that is marked as verified, or a newcomer's name.
 
-    Okta sends `email_verified` only in userinfo.
+    Authelia sends the address only in userinfo, and Okta its mark. Without them, a replaced address would go
+    unnoticed.
     """
-    return not _display_name(token) or not _verified_address(provider, token, by_domain=False)
+    return not _verified_address(provider, token, by_domain=False) or not (is_known or _display_name(token))
 
 
 def given_groups(provider: Provider, source: Json) -> list[object] | None:
@@ -53,7 +54,14 @@ def given_groups(provider: Provider, source: Json) -> list[object] | None:
     return claim if claim is None or isinstance(claim, list) else [claim]
 
 
-def claims_of(provider: Provider, token: Json, userinfo: Json, version: int = VERSION) -> Claims:
+def claims_of(
+    provider: Provider,
+    token: Json,
+    userinfo: Json,
+    version: int = VERSION,
+    *,
+    has_userinfo_failed: bool = False,
+) -> Claims:
     """Merge the ID token and userinfo into the `Claims` that this rules version can store. The ID token takes precedence.
 
     Raises SsoError.
@@ -71,12 +79,12 @@ def claims_of(provider: Provider, token: Json, userinfo: Json, version: int = VE
     groups = tuple(name for name in configured_groups if name in (provider_groups or ()))
     login, login_key = _login(subject, _claim(merged, provider.login_claim), address)
     marked = [_verified_address(provider, source, by_domain=False).lower() for source in (token, userinfo)]
-    named = [
-        _claim(source, name)
-        for name in (provider.mail_claim, provider.login_claim)
-        for source in (token, userinfo)
-    ]
-    others = [text for text in named if isinstance(text, str) and is_address(text) and text != address]
+    mails = _addresses_in(provider.mail_claim, token, userinfo)
+    logins = _addresses_in(provider.login_claim, token, userinfo)
+    others = [text for text in dict.fromkeys(mails + logins) if text != address]
+    # A login stands for the mailbox only if the provider is known to send no mail claim.
+    has_aliases = (mails or has_userinfo_failed) and version >= SINCE["Claims.aliases"]
+    aliases = [text for text in others if text not in mails] if has_aliases else []
     if version < SINCE["Claims.unverified_addresses"]:
         others = []
     is_marked = bool(address) and address.lower() in marked
@@ -92,8 +100,14 @@ def claims_of(provider: Provider, token: Json, userinfo: Json, version: int = VE
         authenticated_at_ms=int(token.get("auth_time", 0) * 1000),
         display_name=_display_name(merged) if version >= gates.DISPLAY_NAMES else "",
         marked_verified=is_marked and version >= SINCE["Claims.marked_verified"],
-        unverified_addresses=tuple(dict.fromkeys(others)),
+        unverified_addresses=tuple(others),
+        aliases=tuple(aliases),
     )
+
+
+def _addresses_in(claim_name: str, *sources: Json) -> list[str]:
+    values = (_claim(source, claim_name) for source in sources)
+    return [value for value in values if isinstance(value, str) and is_address(value)]
 
 
 def _display_name(source: Json) -> str:

@@ -23,7 +23,7 @@ from deskraft.api.delivery.notifications.schemas import ALL_KINDS, MORE_KINDS, C
 from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.node.delivery.mail.monthly_report import month_at
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts.addresses import awaited_address, pause_cause
+from deskraft.statemachine.accounts.addresses import awaited_address, costs_another_account, pause_cause
 from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
 from deskraft.statemachine.delivery.notifications.model import (
     ConfirmAddress,
@@ -128,15 +128,17 @@ async def request_code(context: RequestContext, _: None) -> web.Response:
     "Confirm my address with the code from the email",
     {200: NotificationsView},
     body=CodeBody,
-    problems=("not-found", "wrong-code", "address-changed", "email-taken", "no-room"),
+    problems=("not-found", "wrong-code", "address-changed", "email-taken", "address-in-use", "no-room"),
     example={"code": "7K2M9-QX4TD"},
 )
 async def confirm_address(context: RequestContext, body: CodeBody) -> web.Response:
     state, user = await context.read_user()
     address = _address_to_confirm(state, user.id)
-    epoch = state.notifications.settings[user.id].code_epoch
-    if not context.services.address_codes.confirms(body.code, user.id, address, epoch):
+    settings = state.notifications.settings[user.id]
+    if not context.services.address_codes.confirms(body.code, user.id, address, settings.code_epoch):
         raise ApiError("wrong-code", "Use the code in the latest email, or ask for a new one.")
+    if not body.take_over and costs_another_account(state, settings, address):
+        raise ApiError("address-in-use")
     return _respond(context, await submit(context, ConfirmAddress(address), body))
 
 

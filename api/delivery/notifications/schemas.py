@@ -49,3 +49,7 @@ class CodeBody(Body, frozen=True):
     """The code that was mailed to the address."""
 
     code: Annotated[str, Meta(max_length=MAX_CODE_CHARACTERS, examples=["7K2M9-QX4TD"])]
+    take_over: Annotated[
+        bool,
+        Meta(description="If false, a code is refused that would take the address from another account."),
+    ] = True

@@ -232,13 +232,22 @@ def _by_whom(state: State, by_user_id: str, booking: Booking, oneself: str, depu
     return deputy if booking.user_id in state.accounts.represents.get(by_user_id, ()) else staff
 
 
-def with_code(language: Language, code: str, not_me_url: str = "", page_url: str = "") -> MailContent:
-    """Build the address confirmation email. `not_me_url` is the opt-out link for a recipient who did not request it."""
+def with_code(
+    language: Language, code: str, not_me_url: str = "", page_url: str = "", cause: str | None = None
+) -> MailContent:
+    """Build the address confirmation email.
+
+    `not_me_url` is the opt-out link for a recipient who did not request it, and `cause` the `code_cause`.
+    """
     texts = WORDS[language]
     subject, opening = texts.code
-    ignore, link = texts.not_me
+    ignore = texts.code_ignore
+    report, link = texts.not_me
+    if cause:
+        opening = texts.code_causes[cause]
+        ignore, report = texts.no_account
     not_me = Fact(link, not_me_url) if not_me_url else None
-    remarks = (texts.code_how.format(code=code), ignore if not_me else texts.code_ignore)
+    remarks = (texts.code_how.format(code=code), report if not_me else ignore)
     page = Fact(texts.enter_code, f"{page_url}/#/account?part=notifications") if page_url else None
     return MailContent(
         language, subject.format(code=code), opening, remarks=remarks, code=code, not_me=not_me, page=page

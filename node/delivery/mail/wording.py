@@ -57,6 +57,8 @@ class Words(NamedTuple):
     code_how: str
     enter_code: str
     code_ignore: str
+    code_causes: dict[str, str]  # The opening of a code that the user may not have requested, by its cause.
+    no_account: tuple[str, str]  # The last remark of such a code, without and with the opt-out link.
     not_me: tuple[str, str]  # The sentence that explains the "This was not me" link, and the link's label.
     footer: str
     page: str
@@ -130,6 +132,16 @@ WORDS: dict[Language, Words] = {
         enter_code="Enter the code",
         code_how="Enter it in your account under “Email notifications”, or run: deskraft notifications confirm {code}",
         code_ignore="If you did not request this, ignore this email. You will not be subscribed.",
+        code_causes={
+            "list": "Your organisation's staff list gives this address to your account. "
+            "Confirm it with this code to get emails about your desk bookings:",
+            "provider": "Your sign-on provider gives this address to your account. "
+            "Confirm it with this code to get emails about your desk bookings:",
+        },
+        no_account=(
+            "If you have no account with us, ignore this email.",
+            "If you have no account with us, let us know and we will stop sending codes here for six months.",
+        ),
         not_me=("If you did not request this, let us know and we will stop sending codes here for six months.", "This was not me"),
         footer="You received this email because you turned on notifications. "
         "You can manage them or unsubscribe in your account.",
@@ -196,6 +208,16 @@ WORDS: dict[Language, Words] = {
         enter_code="Ввести код",
         code_how="Введите его в аккаунте, в разделе «Уведомления на почту», или выполните команду: deskraft notifications confirm {code}",
         code_ignore="Если вы не запрашивали код, проигнорируйте это письмо: подписка не включится.",
+        code_causes={
+            "list": "В списке сотрудников вашей организации для вашего аккаунта указан этот адрес. "
+            "Чтобы получать письма о бронях, подтвердите его этим кодом:",
+            "provider": "Провайдер единого входа указал для вашего аккаунта этот адрес. "
+            "Чтобы получать письма о бронях, подтвердите его этим кодом:",
+        },
+        no_account=(
+            "Если у вас нет аккаунта, проигнорируйте это письмо.",
+            "Если у вас нет аккаунта, сообщите нам, и мы на полгода прекратим отправку кодов на этот адрес.",
+        ),
         not_me=("Если вы не запрашивали код, сообщите нам, и мы на полгода прекратим отправку кодов на этот адрес.", "Это не я"),
         footer="Вы получили это письмо, потому что включили уведомления. "
         "Настроить или отключить их можно в аккаунте.",

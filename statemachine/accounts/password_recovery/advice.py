@@ -21,6 +21,6 @@ def recipient(tables: Tables, user_id: str, advice: Advice) -> str:
         address = addresses.paused_address(tables, user_id)
     else:
         address = addresses.listed_address(tables, user_id)
-    if address and has_declined(tables, address):
+    if address and has_declined(tables, address, "" if advice.held_row else user_id):
         return ""
     return address

@@ -57,6 +57,7 @@ class Invitation(Record, frozen=True, tag="invitation"):
     display_name: str = ""  # The new account's display name, unless the registrant enters another.
     staff_of: tuple[str, ...] = ()
     user_id: str = ""
+    is_insisted: bool = False  # The inviter knew that a staff list gives `address` to an account.
 
 
 class SetRegistration(Record, frozen=True, tag=100):
@@ -84,6 +85,7 @@ class Invite(Record, frozen=True, tag=101):
     language: Language
     display_name: str = ""
     staff_of: tuple[str, ...] = ()
+    insists: bool = False  # Invite the address even if a staff list gives it to an account.
 
 
 class WithdrawInvitation(Record, frozen=True, tag=102):

@@ -22,7 +22,8 @@ def keys_of(tables: Tables, claims: Claims) -> tuple[str, ...]:
     """Return the `LinkedIdentity.address_keys` for these claims."""
     if tables.version < gates.ADDRESS_PAUSED:
         return ()
-    claimed = (claims.address,) if claims.address else claims.unverified_addresses
+    unverified = [address for address in claims.unverified_addresses if address not in claims.aliases]
+    claimed = [claims.address] if claims.address else unverified
     return tuple(map(addresses.address_key, claimed))
 
 
@@ -38,7 +39,7 @@ def pause_earlier_holders(
     if identity is None:
         for holder in addresses.holders_of(tables, claims.address):
             if claims.provider_id in tables.sso.by_user.get(holder.id, ()):
-                address_changes.pause(tables, context, holder.id, "provider")
+                _pass_on(tables, context, holder.id, claims.address)
     elif addresses.address_key(claims.address) not in identity.address_keys:
         pause_other_holders(tables, context, claims, identity.user_id)
 
@@ -49,7 +50,12 @@ def pause_other_holders(tables: Tables, context: ApplyContext, claims: Claims, u
         return
     for holder in addresses.holders_of(tables, claims.address):
         if holder.id != user_id:
-            address_changes.pause(tables, context, holder.id, "provider")
+            _pass_on(tables, context, holder.id, claims.address)
+
+
+def _pass_on(tables: Tables, context: ApplyContext, holder_id: str, address: str) -> None:
+    address_changes.pause(tables, context, holder_id, "provider")
+    address_changes.require_code(tables, holder_id, address)
 
 
 def follow(tables: Tables, context: ApplyContext, claims: Claims) -> None:
@@ -63,10 +69,21 @@ def follow(tables: Tables, context: ApplyContext, claims: Claims) -> None:
     settings = tables.notifications.settings.get(identity.user_id)
     if settings is None:
         return
-    if _was_claimed(tables, identity, settings) and addresses.address_key(settings.address) not in keys:
+    # Earlier rules stored the login claims too, after the mail claims.
+    is_unchanged = tables.version >= gates.LOGIN_CLAIM_YIELDS and identity.address_keys[: len(keys)] == keys
+    is_dropped = not is_unchanged and addresses.address_key(settings.address) not in keys
+    if is_dropped and _was_claimed(tables, identity, settings):
         _replace(tables, context, claims, identity)
-    elif claims.marked_verified:
+    elif _is_proof(tables, claims, identity, settings):
         _accept_awaited(tables, context, claims, identity, settings)
+
+
+def _is_proof(tables: Tables, claims: Claims, identity: LinkedIdentity, settings: Notifications) -> bool:
+    """Return whether the claims prove their address. `identity` has the keys of the previous sign-on."""
+    is_repeated = not identity.address_keys or addresses.address_key(claims.address) in identity.address_keys
+    return claims.marked_verified and addresses.is_proved_by_sign_on(
+        tables, settings, claims.address, is_repeated=is_repeated
+    )
 
 
 def _was_claimed(tables: Tables, identity: LinkedIdentity, settings: Notifications) -> bool:
@@ -92,7 +109,7 @@ def _replace(tables: Tables, context: ApplyContext, claims: Claims, identity: Li
     user_id = identity.user_id
     address_changes.pause(tables, context, user_id, "provider")
     settings = tables.notifications.settings[user_id]
-    if claims.marked_verified and not addresses.holders_of(tables, claims.address):
+    if _is_proof(tables, claims, identity, settings) and not addresses.holders_of(tables, claims.address):
         _move(tables, context, identity, settings, claims.address)
     elif claims.address and claims.address.lower() != settings.next_address.lower():
         tables.notifications.put_settings(

@@ -2,6 +2,7 @@
 
 The user who enters an address may not own it. So three daily, cluster-wide limits apply to codes: per user, per mailbox and per
 network. The recipient of an unsolicited code can opt out by a link in the email, which blocks codes for DECLINED_MS.
+It does not bar the account to which a staff list gives the address.
 
 A mailbox is identified by a hash, so that the state does not store the addresses of people who opted out. The hash is unkeyed
 because it must survive rotations of the cluster's secret, so anyone with a copy of the state can test for an address. Case,
@@ -91,7 +92,11 @@ def check_can_mail(tables: Tables, user_id: str, address: str, network: str, now
     """Return the opt-out or limit that forbids emailing a code to the address, or None. An unknown user or network is ""."""
     mailbox = mailbox_of(address)
     declined = tables.notifications.declined.get(mailbox)
-    if declined is not None and declined.at_ms + DECLINED_MS > now_ms:
+    if (
+        declined is not None
+        and declined.at_ms + DECLINED_MS > now_ms
+        and not _is_spared(tables, user_id, address)
+    ):
         return Violation("address-declined", declined.at_ms + DECLINED_MS)
     settings = tables.notifications.settings.get(user_id)
     if settings is not None and settings.asked >= MAX_ADDRESSES_PER_DAY:
@@ -150,17 +155,26 @@ def count_key(tables: Tables, key: str, now_ms: int) -> None:
         tables.notifications.put_codes_asked(structs.replace(counter, count=counter.count + 1))
 
 
-def has_declined(tables: Tables, address: str) -> bool:
-    """Return whether the owner of the address has opted out of confirmation codes."""
+def has_declined(tables: Tables, address: str, user_id: str = "") -> bool:
+    """Return whether an opt-out bars the emails to this address, for this account or for a guest."""
     declined = tables.notifications.declined
     opt_out = declined.get(mailbox_of(address)) if declined else None
-    return opt_out is not None and not tables.is_expired(_opt_out_ends_ms(opt_out))
+    if opt_out is None or tables.is_expired(_opt_out_ends_ms(opt_out)):
+        return False
+    return not _is_spared(tables, user_id, address)
+
+
+def _is_spared(tables: Tables, user_id: str, address: str) -> bool:
+    is_listed = address.lower() == tables.accounts.address_in_list(user_id)
+    return is_listed and tables.version >= gates.OPT_OUT_SPARES_LISTED
 
 
 def names_unconfirmed(tables: Tables, user_id: str, mailbox: str) -> bool:
-    """Return whether the user has entered an address of this mailbox and has not confirmed it."""
+    """Return whether the user has entered an address of this mailbox, which an opt-out removes."""
     settings = tables.notifications.settings.get(user_id)
-    return settings is not None and bool(settings.unconfirmed) and mailbox_of(settings.unconfirmed) == mailbox
+    if settings is None or not settings.unconfirmed or _is_spared(tables, user_id, settings.unconfirmed):
+        return False
+    return mailbox_of(settings.unconfirmed) == mailbox
 
 
 # Allowed when disks are full: an opt-out stops unwanted email, and MAX_DECLINED bounds the growth.

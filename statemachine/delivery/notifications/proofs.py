@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec import structs
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced
 from deskraft.statemachine.booking.rooms.invitations import queue_missed
@@ -42,8 +43,12 @@ def accept_proof(
         settings = structs.replace(settings, address=address, next_address="", imported=is_listed)
     elif before.pause and addresses.is_released(tables, user_id):
         settings = structs.replace(settings, imported=False)  # The address is the user's own choice now.
+    is_replaced = before.confirmed and not before.pause and before.address != address
+    if is_replaced and tables.version >= gates.ADDRESS_TAKEN_BACK:
+        replaced_keys = address_changes.with_key(before.replaced_keys, before.address)
+        settings = structs.replace(settings, replaced_keys=replaced_keys)
     settings = address_changes.confirm(tables, context, settings)
-    if before.confirmed and not before.pause and before.address != address:
+    if is_replaced:
         context.record(AddressReplaced(user_id, before.address, before.language, context.now_ms))
     elif was_withheld or before.next_address or not before.imported:
         queue_missed(tables, context, user_id, MISSED_INVITATIONS)

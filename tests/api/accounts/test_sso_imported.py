@@ -77,13 +77,17 @@ async def test_unverified_claim_waits_and_is_approved_into_the_imported_account(
     assert await visitor.log_in() == WAITS
     (waiting,) = await applicants(node)
     assert waiting["account"] == {"login": "lovelace", "display_name": "Ada Lovelace", "status": "unused"}
-    assert (await approve(node, {})).status == 204
+    assert waiting["preselected"] == ("link" if settings == TRUSTED else None)
+    if not waiting["preselected"]:
+        await expect_problem(await approve(node, {}), 422, "invalid-body")
+    body = {} if waiting["preselected"] else {"login": "lovelace", "existing": True}
+    assert (await approve(node, body)).status == 204
     assert await visitor.log_in() == "ok" and (await visitor.me())["id"] == ada
     assert len(state.accounts.users) == count and state.notifications.settings[ada].confirmed
 
 
 async def test_approval_that_is_repeated_with_its_key_gets_the_same_answer(node, idp, ada):
-    idp.claims |= {"email": ADA, "email_verified": False}
+    idp.claims |= {"email": ADA, "email_verified": True}
     await idp.configure()
     assert await Visitor(node).log_in() == WAITS
     (waiting,) = await applicants(node)

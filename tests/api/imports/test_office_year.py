@@ -206,10 +206,26 @@ async def test_model_without_ids_and_with_open_questions_notices_planted_bug(
         await SyncedOffice(node, seed=1, has_ids=False, answers_every=5).run(WEEKS, days_between=7)
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="The model has found gaps in the rules.")
 @pytest.mark.system
 @pytest.mark.parametrize(("seed", "has_ids"), [(1, True), nightly(2, False)])
 async def test_year_with_providers_and_shared_mailboxes_mails_only_true_readers(node, seed, has_ids):
     async with office_with_mailboxes(node, seed, has_ids=has_ids) as office:
         await office.run(WEEKS, days_between=7)
     assert differences(node.replica.state) == []
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(
+    ("gate", "complaint"),
+    [
+        ("LISTED_ADDRESS_HAS_ACCOUNT", "second account"),
+        nightly("SIGN_ON_RESTORES_NO_ADDRESS", "a wrong reader"),
+        nightly("ADDRESS_TAKEN_BACK", "cannot get the emails back"),
+        nightly("OPT_OUT_SPARES_LISTED", "cannot get the emails back"),
+    ],
+)
+async def test_model_of_mailboxes_notices_the_earlier_rule(node, monkeypatch, gate, complaint):
+    monkeypatch.setattr(gates, gate, 99)
+    async with office_with_mailboxes(node, seed=1) as office:
+        with pytest.raises(AssertionError, match=complaint):
+            await office.run(WEEKS, days_between=7)

@@ -22,7 +22,6 @@ from tests.api.support.office_year import API, SyncedOffice
 NOTIFICATIONS = f"{API}/me/notifications"
 # The first provider is up to date, and sends the address only in userinfo. The second one is seldom updated.
 THIN, STALE = "thin", "stale"
-PASSWORD = "a pass phrase for a second account"
 
 
 @asynccontextmanager
@@ -151,13 +150,14 @@ class OfficeWithMailboxes(SyncedOffice):
         request = self.node.post(f"{API}/{path}", {"address": person.address}, token)
         if code := await self.mail_after(person.address, request):
             login = self.state.accounts.users[person.user_id].login
+            password = f"a long pass phrase {self.number()}"
             for chosen in (login, f"again{self.number()}"):
-                body = {"login": chosen, "password": PASSWORD, "invitation": code}
+                body = {"login": chosen, "password": password, "invitation": code}
                 response = await self.node.post(f"{API}/auth/register", body)
                 if response.ok:
                     opened = (await response.json())["id"]
                     assert opened == person.user_id, f"a link gave {person} a second account"
-                    person.password = PASSWORD
+                    person.password = password
                     return
 
     async def mail_after(self, address, request):
@@ -184,10 +184,11 @@ class OfficeWithMailboxes(SyncedOffice):
             assert self.is_mailed(person), f"{person} cannot get the emails back: {status}"
 
     async def report_code(self, person):
-        """Press "This was not me" for a code that the list has caused."""
-        if self.settings_of(person).next_address == person.address and self.rng.random() < 0.3:
+        """Press "This was not me" for a code that the list has caused, and ask for another."""
+        if self.settings_of(person).next_address == person.address:
             link = self.services.refusal_links.of(person.user_id, person.address)
             assert (await self.node.post(f"/not-me/{link}")).ok
+            await self.get_emails_back(person)
 
     async def share_a_mailbox(self):
         """Let an assistant use the boss's address for two nights."""
@@ -209,8 +210,10 @@ class OfficeWithMailboxes(SyncedOffice):
         view = await self.send(
             "".join(f"{cell}\n" for cell in ("Email", *(each.address for each in members)))
         )
-        assert not (view["lines"] or view["held"]), f"an unchanged list is questioned: {view}"
-        await self.check_accounts()
+        questions = view["lines"] or view["held"]
+        assert not questions, f"an unchanged list is questioned: {questions}"
+        for person in members:
+            assert not is_blocked(self.state, person.user_id), f"an unchanged list has blocked {person}"
 
     # --- property 1 ---
 

@@ -82,6 +82,10 @@ class Life:
         owner = self.owner(address)
         return owner if owner and not self.accounts[owner].joined else None
 
+    def listed_with(self, address: str) -> list[str]:
+        active_ids = (key for key, account in self.accounts.items() if not account.blocked)
+        return [key for key in active_ids if listing_of(self.world.state, key).address == address]
+
     def prove(self, user_id: str, address: str, *, with_password: bool = True) -> None:
         for other_id, other in self.accounts.items():
             if other.address == address:
@@ -150,7 +154,11 @@ class Life:
 
     def register(self, address: str, user_id: str) -> Outcome:
         secret = self.secret()
-        assert self.do(Invite(self.new_id(), secret, "user", (), 1, DAY_MS, address, "en")).ok
+        invite = Invite(self.new_id(), secret, "user", (), 1, DAY_MS, address, "en")
+        if set(self.listed_with(address)) - {self.owner(address)}:
+            assert self.do(invite).code == "email-taken"
+            invite = replace(invite, insists=True)
+        assert self.do(invite).ok
         return self.world.do(RegisterUser(user_id, user_id, user_id, "hash", invitation=secret))
 
     def registers(self, address: str) -> None:
@@ -184,7 +192,8 @@ class Life:
 
     def signs_on(self, address: str, *, marked: bool = True) -> None:
         user_id, owner = self.new_id(), self.owner(address)
-        is_free = all(account.address != address for account in self.accounts.values())
+        is_held = any(account.address == address for account in self.accounts.values())
+        is_free = not (is_held or self.listed_with(address))
         account = self.accounts.get(owner or "")
         is_let_in = is_free or (marked and account is not None and not (account.joined or account.paused))
         assert self.sign_on(address, user_id, marked=marked).code == (

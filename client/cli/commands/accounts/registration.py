@@ -160,6 +160,9 @@ invitation.add_command(personal_invitations.accept)
     metavar="SPACE",
     help="A space where the invited people become staff.",
 )
+@click.option(
+    "--insist", is_flag=True, help="Mail it even if the staff list gives the address to an account."
+)
 @context.writing
 def add(
     *,
@@ -171,6 +174,7 @@ def add(
     language: str,
     name: str,
     staff_of: tuple[str, ...],
+    insist: bool,
 ) -> None:
     """Invite a person. Pass the printed link on, or have it mailed.
 
@@ -190,6 +194,7 @@ def add(
             language=language,
             display_name=name,
             staff_of=staff_of,
+            insist=insist,
         ),
         explain=hints.advise,
     )

@@ -38,7 +38,7 @@ def approve(applicant: str, login: str | None, existing: bool | None) -> None:
 
     An applicant is a person whose first single sign-on is waiting for approval. If `deskraft sso show` names
     an account for them, choose with --existing or --new. Without LOGIN, they get that account if it is proved
-    or unused.
+    to be theirs.
 
     \b
     Example:
