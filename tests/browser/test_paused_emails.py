@@ -7,6 +7,7 @@ from tests.api.support.accounts import create_admin_alice
 from tests.api.support.delivery import open_mail_sink
 from tests.api.support.staff_lists import (
     IDA,
+    MAX,
     accept_invitation,
     administer,
     id_by_login,
@@ -112,3 +113,54 @@ async def test_paused_member_is_led_to_the_address_field_and_after_saving_to_the
     await page.locator("[name=code]").fill(present_code(node, "ida", IDA))
     await press(page, "Confirm")
     await expect(page.locator("#paused-emails")).to_have_count(0)
+
+
+async def enter_address(page, node, address):
+    await page.goto(str(node.client.make_url("/#/account?part=notifications")))
+    await page.locator(".card.messages [name=address]").fill(address)
+    await page.locator(".card.messages").get_by_role("button", name="Save").click()
+
+
+async def test_page_asks_before_a_code_takes_the_address_from_another_account(node, open_page):
+    await sync_list(node, staff_row(), staff_row(2, "Max Berg", MAX))
+    await accept_invitation(node, "ida")
+    page = await open_as_ida(node, open_page)
+    await enter_address(page, node, MAX)
+    field = page.get_by_label("Confirmation code")
+    await expect(field).to_be_visible()
+    await field.fill(present_code(node, "ida", MAX))
+    await press(page, "Confirm")
+    await expect(page.locator("dialog")).to_contain_text("Another account has this address")
+    await expect(page.locator("dialog")).not_to_contain_text("Max")
+    await press(page, "Leave it")
+    assert node.replica.state.user_by_address(MAX).login == "max"
+    await press(page, "Confirm")
+    await press(page, "Take the address")
+    await expect(page.locator(".card.messages")).to_contain_text(f"Emails go to {MAX}")
+
+
+async def test_page_asks_before_it_uses_an_address_without_a_dot_in_its_domain(node, open_page):
+    await sync_list(node, staff_row())
+    await accept_invitation(node, "ida")
+    page = await open_as_ida(node, open_page)
+    await enter_address(page, node, "ida@example")
+    await press(page, "Correct it")
+    await expect(page.locator(".card.messages [name=address]")).to_be_focused()
+    assert node.replica.state.notifications.settings[id_by_login(node, "ida")].entered == IDA
+    await press(page, "Save")
+    await press(page, "Use as typed")
+    await expect(page.locator(".card.messages")).to_contain_text("ida@example isn’t confirmed yet")
+
+
+async def test_inviter_is_told_whose_a_listed_address_is_and_can_insist(node, open_page):
+    await create_admin_alice(node)
+    await sync_list(node, staff_row())
+    await accept_invitation(node, "ida")
+    await sync_list(node, staff_row(address="ida@example.net"))
+    page = await own_screen(node, open_page, "admin/people", language="en")
+    await page.locator("main").get_by_role("button", name="Invite", exact=True).click()
+    await page.locator("dialog [name=address]").fill("ida@example.net")
+    await press(page, "Invite")
+    await expect(page.locator("dialog").last).to_contain_text("has yet to confirm it: Ida Falk")
+    await press(page, "Send anyway")
+    await expect(page.get_by_text("Invitation sent to ida@example.net")).to_be_visible()

@@ -78,7 +78,14 @@ async def test_admin_follows_the_bell_and_approves_into_the_imported_account(
         await page.get_by_role("link", name="Waiting for approval to log in: 1").click()
         await expect(page.get_by_text("ada@example.org (not verified)")).to_be_visible()
         await assert_no_sideways_scroll(page)
-        await page.get_by_role("button", name="Approve as lovelace").click()
+        one_press = page.get_by_role("button", name="Approve as lovelace")
+        await expect(one_press).to_have_count(0)
+        await page.get_by_role("button", name="Decline").click()
+        await expect(page.get_by_role("heading", name="Waiting for approval")).to_have_count(0)
+        idp.claims["email_verified"] = True
+        assert await visitor.log_in() == "sso-approval-needed"
+        await page.reload()
+        await one_press.click()
         await expect(page.get_by_role("heading", name="Waiting for approval")).to_have_count(0)
         assert await visitor.log_in() == "ok" and (await visitor.me())["login"] == "lovelace"
         await page.get_by_role("button", name="Edit").click()

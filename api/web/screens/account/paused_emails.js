@@ -1,6 +1,6 @@
 // The notice above every screen that asks for a new code while the user's emails are paused.
 
-import { submitting } from "../../lib/dialog.js";
+import { confirmDialog, submitting } from "../../lib/dialog.js";
 import { byId, el, fill, find } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { field } from "../../lib/forms.js";
@@ -73,6 +73,21 @@ export async function askForCode() {
 /** Build the button that puts the notice away until the page, or its account screen, opens again. */
 const laterButton = () => button(translate("messages.later"), () => notice.remove(), "quiet");
 
+/** Send the code, and resolve with the settings. Resolve with null if the user leaves the address to another account. */
+export async function confirmAddress(code) {
+  try {
+    return await api.post(`${PATH}/confirm`, { code, take_over: false });
+  } catch (problem) {
+    if (problem.code !== "address-in-use") throw problem;
+  }
+  const takes = await confirmDialog(translate("problem.address-in-use"), {
+    title: translate("messages.takeTitle"),
+    confirm: translate("messages.take"),
+    refuse: translate("messages.leave"),
+  });
+  return takes ? api.post(`${PATH}/confirm`, { code }) : null;
+}
+
 function codeForm(address, toAccount) {
   const code = codeInput({ maxlength: 32, autocapitalize: "characters" });
   const send = async () => {
@@ -81,7 +96,7 @@ function codeForm(address, toAccount) {
     code.focus();
   };
   const submit = submitting(async () => {
-    await api.post(`${PATH}/confirm`, { code: code.value });
+    if (!(await confirmAddress(code.value))) return;
     hide();
     toast(translate("messages.addressConfirmed"));
     await renew();

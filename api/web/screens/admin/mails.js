@@ -1,5 +1,6 @@
 // The admin screen for customizing booking emails, per language, for all spaces or a single space.
 
+import { mayUseAddresses } from "../../lib/address_typos.js";
 import { SITE } from "../../lib/base_path.js";
 import { load } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
@@ -44,6 +45,7 @@ function testCard(ownAddress) {
   const address = el("input", { name: "address", type: "email", required: true, value: ownAddress ?? "" });
   const result = el("div", { "aria-live": "polite" });
   const send = async () => {
+    if (address.value !== ownAddress && !(await mayUseAddresses(address.value))) return;
     fill(result, el("p", { class: "note", text: t("testMail.sending") }));
     try {
       const body = { address: address.value, language: apiLanguage() };

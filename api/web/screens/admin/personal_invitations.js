@@ -1,5 +1,6 @@
 // Invites imported users to activate their accounts, by email or with a downloadable CSV of personal links.
 
+import { mayUseAddresses } from "../../lib/address_typos.js";
 import { card, load, ValidationError } from "../../lib/components.js";
 import { csvOf } from "../../lib/csv.js";
 import { confirmDialog } from "../../lib/dialog.js";
@@ -163,6 +164,7 @@ function changeAddress({ login, email }) {
     send: t("save"),
     async work() {
       if (input.value === email) return true; // A colleague may have corrected the address meanwhile.
+      if (!(await mayUseAddresses(input.value))) return null;
       const body = {
         what: "people",
         csv: csvOf([

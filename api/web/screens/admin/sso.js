@@ -177,17 +177,17 @@ function providerCard(each, act, warning) {
   );
 }
 
-/** Build an applicant's row. One press approves an applicant into the unused imported account that has their address. */
+/** Build an applicant's row. One press approves an applicant into an unused imported account, if it is preselected. */
 function applicantRow(each, act) {
   const path = `${PATH}/applicants/${each.id}`;
   const unverified = each.unverified_addresses.map((address) => t("sso.unverified", { address }));
   const address = [each.address, ...unverified].filter(Boolean).join(", ") || t("sso.noAddress");
   const who = [address, each.provider, each.subject, nearMoment(each.created_at)].join(" · ");
   const { account } = each;
-  const isImported = account?.status === "unused";
+  const isImported = account?.status === "unused" && each.preselected === "link";
   const holder =
     account &&
-    t(`sso.holder.${each.preselected === "link" ? "proved" : account.status}`, {
+    t(`sso.holder.${each.preselected === "link" && !isImported ? "proved" : account.status}`, {
       name: [account.display_name, account.login].filter(Boolean).join(", "),
     });
   const admit = (login, existing) => api.post(`${path}/approve`, { login, existing });
