@@ -9,7 +9,6 @@ from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
 from tests.browser.support.dialogs import submit_dialog
-from tests.browser.support.first_run import visit_as_admin
 from tests.browser.support.front_desk import open_desk
 from tests.browser.support.navigation import open_admin_view
 from tests.browser.support.offices import sell_hours
@@ -138,7 +137,8 @@ async def test_member_and_owner_read_what_bookings_will_cost_after_a_flat_rate(n
     await called(node, admin, "/api/v1/admin/passes", {"user_id": alice_id, "unit": "desk_hour", "amount": 2})
     mine = await own_screen(node, open_page, "mine")
     await expect(mine.locator("main")).to_contain_text("Will cost 6 h of desk time when it begins")
-    page = await visit_as_admin(node, open_page, f"#/admin/people?id={alice_id}")
+    await called(node, admin, f"/api/v1/admin/users/{alice_id}/promote", {})
+    page = await own_screen(node, open_page, f"admin/people?id={alice_id}")
     await page.get_by_role("button", name="Hand over").click()
     dialog = page.locator("dialog[open]").last
     await dialog.locator("[name=to]").fill("bob")
