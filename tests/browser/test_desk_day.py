@@ -136,7 +136,7 @@ async def test_desk_out_of_service_is_not_offered_for_the_running_hour(
     await expect(page.locator("[data-name='A3 10:00']")).to_have_count(0)
     await page.get_by_role("button", name="New booking").click()
     await expect(page.locator("dialog [name=seat] option")).to_have_text(
-        ["Desk B1", "Desk E1", "Desk L1", "Oak", "Pine", "Booth"]
+        ["Desk B1", "Desk E1 · group only", "Desk L1", "Oak", "Pine", "Booth"]
     )
 
 

@@ -141,8 +141,10 @@ async def test_nothing_is_sold_for_a_slot_that_ended_while_the_dialog_was_open(n
     page = await sale_to_alice(node, open_page)
     node.replica.advance(2)
     await set_clock(page, node)
-    await submit_dialog(page)
-    await expect(page.locator("dialog")).to_contain_text("This time has already started")
+    await page.locator("dialog form").evaluate(
+        "form => form.requestSubmit()"
+    )  # Before the next tick, if possible.
+    await expect(page.locator("dialog")).to_contain_text("no time left to book on this day")
     assert (await expect_ok(await node.get("/api/v1/me/passes", alice)))["balances"] == []
 
 

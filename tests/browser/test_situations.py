@@ -6,6 +6,7 @@ from tests.api.support.passes import change_space
 from tests.api.support.paths import BOOKINGS, PASSES
 from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
+from tests.browser.booking import bar
 from tests.browser.owners import MONDAY, TUESDAY, called, place, set_clock
 from tests.browser.pages import assert_accessible
 from tests.browser.support.coworking import BOARD, OUTAGE
@@ -170,6 +171,13 @@ async def test_assistants_list_is_the_members_until_she_withdraws(coworking):
     await expect(page.locator(".toast")).to_contain_text("You can no longer book for that person")
     await expect(page.locator(".mine")).to_contain_text("No upcoming bookings")
     await expect(page.get_by_label("Whose bookings")).to_have_count(0)
+
+
+async def test_ticket_names_the_floor_of_a_desk_without_features(coworking):
+    await change_space(coworking, "/seats/A1", {"floor": "Attic"})
+    page = await coworking.screen("carl", f"book?space=hq&date={MONDAY}&hours=10:00-11:00&desk=hq/A1")
+    await bar(page).locator("button.main").click()
+    await expect(page.locator(".ticket-fact", has_text="Attic")).to_be_visible()
 
 
 async def test_has_left_reads_as_an_early_end_with_its_charge(coworking):
