@@ -1,0 +1,12 @@
+"""Plays three months of a coworking through the public API, and checks that the books and the screens agree.
+
+| Module | Job |
+|---|---|
+| `office` | the coworking: its set-up, its clock, its public reads and what staff remember |
+| `actions` | what members and staff do |
+| `paid_once`, `one_truth`, `repeating` | the three properties |
+| `runs` | turns a seed into steps, plays them, and shrinks a failing run |
+
+Unlike `tests/api/invariants`, the audit predicts nothing: it accepts any refusal, and only compares public
+reads. None of these modules imports the product. Every exception to a property is a sentence of the manual.
+"""

@@ -1,0 +1,296 @@
+"""Paid once: used time is charged or lies in a flat rate, the books add up, and a finished month stays.
+
+The exceptions are those of `docs/user/owner.en.md` and `docs/integrating/passes.md`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from datetime import date, datetime
+from itertools import product
+
+from tests.api.audit.actions import PAID_ELSEWHERE
+from tests.api.audit.office import (
+    COMPANY,
+    DAY,
+    FIRST_DAY,
+    HORIZON,
+    HOUR,
+    PEOPLE,
+    ROOM,
+    WEEKDAYS,
+    at,
+    date_of,
+    holder_of,
+    is_assigned,
+    span_of,
+)
+
+SALES = ("pack", "plan", "correction", "imported", "not_covered")
+ROUNDING = 0.02  # The API rounds hours to two decimals.
+
+
+class PaidOnce:
+    def __init__(self, office):
+        self.office = office
+        self.units = office.desk_unit, "room_hour"
+        # What the screens showed during each date: whether a person books without passes, whether the person
+        # is blocked, and who holds a seat as a fixed desk.
+        self.flat = defaultdict(set)
+        self.blocked = defaultdict(set)
+        self.holders = defaultdict(set)
+        self.was_in_company = set()
+        self.observed_on = FIRST_DAY
+        self.leavers = {}  # The last days of the people whose seven days are running.
+        self.months = {}  # By first date, the report of a finished month.
+        self.people_then = set(PEOPLE)
+        self.expired = {}  # The ledger's expiries, by line.
+        self.newest_line = 0
+
+    def observe(self):
+        """Note everybody's terms, for the dates since the last look."""
+        office = self.office
+        dates = _dates(self.observed_on, office.today)
+        self.observed_on = office.today
+        for day, login in product(dates, office.people):
+            self.flat[day, login].add(office.books_without_passes(login))
+            self.blocked[day, login].add(office.is_blocked(login))
+        for day, desk in product(dates, office.fixed_desks()):
+            if is_assigned(desk, day):
+                self.holders[day, desk["seat_id"]].add(desk["id"])
+        self.was_in_company.update(login for login in office.people if office.is_in(login, COMPANY))
+
+    def check(self):
+        self._check_sums()
+        self._check_not_covered()
+        self._check_leavers()
+        self._check_finished_months()
+
+    def check_dates(self, first):
+        """Check the finished dates from `first` on."""
+        for day in _dates(first, self.office.today - DAY):
+            if day.weekday() in WEEKDAYS:
+                self._check_date(day)
+
+    def _check_date(self, day):
+        office = self.office
+        total, rows = office.report(day, day)
+        month = f"from={day.replace(day=1)}&to={_last_of_month(day)}"
+        begun = {
+            login: [
+                each for each in office.bookings(login, month) if date_of(each) == day and _has_begun(each)
+            ]
+            for login in office.people
+        }
+        for unit in self.units:
+            of_unit = {
+                login: [each for each in bookings if (each["seat_id"] == ROOM) == (unit == "room_hour")]
+                for login, bookings in begun.items()
+            }
+            self._check_charges(day, unit, rows, of_unit)
+            for name, row in [*rows.items(), ("everybody", total)]:
+                is_part = 0 <= row.get(f"not_covered_{unit}s", 0) <= row[f"charged_{unit}s"]
+                office.require(is_part or name == COMPANY, "not covered is part of charged", (day, name, row))
+        for login in office.people:
+            self._check_flat_rate(day, login, bool(rows.get(login, {}).get("flat_rates")))
+        payers = Counter(desk["seat_id"] for row in rows.values() for desk in row.get("fixed_desks", ()))
+        for seat_id, count in payers.items():
+            changed_holder = len(self.holders[day, seat_id]) >= count
+            office.require(count == 1 or changed_holder, "a fixed desk has one payer", (day, seat_id))
+
+    def _check_flat_rate(self, day, login, is_invoiced):
+        if len(self.flat[day, login]) == 1 and self.blocked[day, login] == {False}:
+            is_due = self.flat[day, login] == {True} and not self.office.is_gone_on(login, day)
+            self.office.require(is_invoiced == is_due, "a flat rate is invoiced", (day, login, is_invoiced))
+
+    def _check_charges(self, day, unit, rows, bookings):
+        """Require that the charges fit the used time, for some choice of who pays for what was handed over."""
+        office = self.office
+        owned = [(login, booking) for login, own in bookings.items() for booking in own]
+        charged = {login: rows.get(login, {}).get(f"charged_{unit}s", 0) for login in office.people}
+        costs = [self._cost(day, unit, login, booking) for login, booking in owned]
+        misfits = []
+        for payers in product(*(self._payers(day, login, booking) for login, booking in owned)):
+            misfits.append([])
+            for login, amount in charged.items():
+                own = [cost for payer, cost in zip(payers, costs, strict=True) if payer == login]
+                add_up = (lambda amounts: max(amounts, default=0)) if unit == "day" else sum
+                least, most = add_up(cost[0] for cost in own), add_up(cost[1] for cost in own)
+                if not least - ROUNDING <= amount <= most + ROUNDING:
+                    check = "time is paid twice, or for nothing" if amount > most else "used time is not paid"
+                    misfits[-1].append(
+                        (check, f"{login} is charged {amount} {unit} for {day}, not {least} to {most}")
+                    )
+        for check, details in min(misfits, key=len):
+            office.require(False, check, details)
+        office.reached["used time is charged"] += any(least for least, _ in costs)
+
+    def _payers(self, day, login, booking):
+        """A giver pays for a meeting that the receiver cannot, and a former company's hours stay with a booking."""
+        givers = self.office.givers.get(booking["id"], [])
+        return [
+            login,
+            *(each for each in givers if booking["seat_id"] == ROOM or each in self.was_in_company),
+        ]
+
+    def _cost(self, day, unit, login, booking):
+        """Return the least and the most that a booking may cost."""
+        office = self.office
+        start, end = span_of(booking)
+        full = 1 if unit == "day" else (end - start) / HOUR
+        is_charged_anyway = unit == "room_hour" and office.charges_rooms
+        flat = {False} if is_charged_anyway else self.flat[day, login]
+        stays_paid = self.was_in_company.intersection(office.givers.get(booking["id"], ()))
+        if unit != "room_hour" and office.is_gone_on(login, day):
+            return 0, 0 if office.is_blocked(login) else full
+        if flat == {True} and self.blocked[day, login] == {False} and not office.is_gone_on(login, day):
+            office.reached["used time lies in a flat rate"] += 1
+            return 0, full if stays_paid else 0
+        is_excused = (
+            True in flat  # The flat rate began, ended or was paused on that date.
+            or booking["note"] == PAID_ELSEWHERE
+            or booking["seat_id"] in office.disrupted.get(day, ())
+            or self._is_replacement(day, login, booking)
+        )
+        if is_excused or booking["status"] not in ("completed", "cancelled"):
+            return 0, full
+        if booking["status"] == "completed":
+            return full, full
+        used = (datetime.fromisoformat(booking["cancelled_at"]) - start) / HOUR
+        if used >= (end - start) / HOUR or (used <= 1 and booking["id"] in office.free_to_cancel):
+            return 0, full
+        return (1 if unit == "day" else used), full
+
+    def _is_replacement(self, day, login, booking):
+        """Return whether the booking may stand in for a broken fixed desk, or was moved from a broken seat."""
+        office, broken = self.office, self.office.disrupted.get(day, ())
+        if not broken:
+            return False
+        desks = office.fixed_desks() + office.read("spaces/hq/assignments?when=past")["items"]
+        seats = {desk["seat_id"] for desk in desks if holder_of(desk) == login and is_assigned(desk, day)}
+        seats.update(step["seat_id"] for step in office.read(f"bookings/{booking['id']}/history")["items"])
+        return not seats.isdisjoint(broken)
+
+    def _check_sums(self):
+        """Sold + drawn ahead = charged + expired + left. A leaver's held desks have left the reports."""
+        office = self.office
+        total, _ = office.report(FIRST_DAY - DAY, HORIZON)
+        has_held_desks = any(office.profile(login).get("desks_end_at") for login in office.people)
+        self._read_ledger()
+        for unit in ("room_hour",) if has_held_desks else self.units:
+            balances = [each for each in office.balances() if each["unit"] == unit]
+            sold = sum(total.get(f"{kind}_{unit}s", 0) for kind in SALES)
+            drawn = sum(each.get("drawn_ahead", 0) for each in balances)
+            expired = -sum(line["amount"] for line in self.expired.values() if line["unit"] == unit)
+            left, charged = sum(each["balance"] for each in balances), total[f"charged_{unit}s"]
+            details = f"{unit}: {sold=} + {drawn=}, but {charged=} + {expired=} + {left=}"
+            office.require(
+                abs(sold + drawn - charged - expired - left) < ROUNDING, "the books add up", details
+            )
+
+    def _read_ledger(self):
+        cursor, known = "", self.newest_line
+        while cursor is not None:
+            page = self.office.read(f"admin/passes/ledger?limit=10{cursor and f'&cursor={cursor}'}")
+            numbers = [line["number"] for line in page["items"]]
+            self.expired |= {line["number"]: line for line in page["items"] if line["kind"] == "expired"}
+            self.newest_line = max([self.newest_line, *numbers])
+            cursor = page["next"] if min(numbers, default=0) > known else None
+
+    def _check_not_covered(self):
+        """What Passes says will be invoiced is what Month's end lists."""
+        office = self.office
+        _, rows = office.report(FIRST_DAY - DAY, HORIZON)
+        for holder, unit in product((*office.people, COMPANY), self.units):
+            balances = [
+                each for each in office.balances() if (holder_of(each), each["unit"]) == (holder, unit)
+            ]
+            announced = sum(each.get("not_covered", 0) for each in balances)
+            sales = rows.get(holder, {}).get("sales", ())
+            listed = [sale for sale in sales if (sale["kind"], sale["unit"]) == ("not_covered", unit)]
+            coming = sum(sale["amount"] for sale in listed if sale["date"] > str(office.today))
+            agree = coming - ROUNDING <= announced <= sum(sale["amount"] for sale in listed) + ROUNDING
+            office.require(
+                agree, "Passes agrees with Month's end", f"{holder}: {announced} {unit}, but {listed}"
+            )
+            office.reached["not covered"] += bool(listed)
+
+    def _check_leavers(self):
+        """Nothing is billed after a last day, except one's own meeting and what staff sell afterwards."""
+        office = self.office
+        _, rows = office.report(FIRST_DAY - DAY, HORIZON)
+        for login in office.people:
+            if not (last_day := office.profile(login).get("last_day")):
+                continue
+            row = rows.get(login, {})
+            own = office.bookings(login, f"from={last_day}")
+            meetings = {str(date_of(each)) for each in own if each["seat_id"] == ROOM and _has_begun(each)}
+            meetings.update(
+                each["approved_place"]["starts_at"][:10] for each in own if each.get("approved_place")
+            )
+            billed = [
+                fee
+                for fee in (*row.get("flat_rates", ()), *row.get("fixed_desks", ()))
+                if fee["until"] > last_day
+            ]
+            billed += [
+                sale
+                for sale in row.get("sales", ())
+                if sale["date"] > last_day
+                and sale["kind"] in ("plan", "not_covered")
+                and not (
+                    sale["kind"] == "not_covered" and sale["unit"] == "room_hour" and sale["date"] in meetings
+                )
+            ]
+            office.require(not billed, "nothing is billed after a last day", (login, last_day, billed))
+
+    def _check_finished_months(self):
+        office = self.office
+        leavers = {login for login in office.people if office.profile(login).get("desks_end_at")}
+        returned = {
+            login
+            for login in office.people
+            if login in self.leavers and not office.profile(login).get("last_day")
+        }
+        deleted = self.people_then.difference(office.people)
+        self.leavers, self.people_then = leavers, set(office.people)
+        may_change = (
+            returned | deleted | ({COMPANY} if returned else set()) | ({"anonymous"} if deleted else set())
+        )
+        first = FIRST_DAY.replace(day=1)
+        while at(_last_of_month(first) + DAY, 9) <= office.now:  # The month has then ended in the west too.
+            total, rows = office.report(first, _last_of_month(first))
+            total = total | {"days of fees": sum(map(_days_of_fees, rows.values()))}
+            old_total, old_rows = self.months.get(first, (total, rows))
+            for name in {*rows, *old_rows} - may_change:
+                changes = _changes(old_rows.get(name, {}), rows.get(name, {}))
+                office.require(not changes, "a finished month stays", f"{first:%B}, {name}: {changes}")
+            changes = _changes(old_total, total)
+            office.require(
+                returned or not changes, "a finished month stays", f"{first:%B}'s total: {changes}"
+            )
+            self.months[first] = total, rows
+            first = _last_of_month(first) + DAY
+
+
+def _days_of_fees(row):
+    fees = (*row.get("flat_rates", ()), *row.get("fixed_desks", ()))
+    return sum((date.fromisoformat(fee["until"]) - date.fromisoformat(fee["date"])).days + 1 for fee in fees)
+
+
+def _changes(old, new):
+    return {key: (old.get(key), new.get(key)) for key in old | new if old.get(key) != new.get(key)}
+
+
+def _has_begun(booking):
+    """Return whether a booking held its seat at its start, or will."""
+    cancelled_at = booking["cancelled_at"]
+    return not cancelled_at or datetime.fromisoformat(cancelled_at) >= span_of(booking)[0]
+
+
+def _dates(first, last):
+    return [first + ahead * DAY for ahead in range((last - first).days + 1)]
+
+
+def _last_of_month(day):
+    return date(day.year + day.month // 12, day.month % 12 + 1, 1) - DAY
