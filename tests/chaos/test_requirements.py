@@ -149,6 +149,12 @@ def test_free_cores_are_measured_in_other_processes() -> None:
     assert machine_speed.free_slow_cores(processes=1) > 0
 
 
+@pytest.mark.parametrize("slow", ["python", "system-calls"])
+def test_free_cores_are_those_of_the_slower_kind_of_work(slow: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(machine_speed, "_slow_cores_at", lambda kind, _: 2.0 if kind == slow else 8.0)
+    assert machine_speed.free_slow_cores(processes=6) == 2.0
+
+
 def test_small_run_injects_every_fault_stays_consistent_and_writes_its_results(tmp_path: Path) -> None:
     outcome = asyncio.run(run(SMALL, tmp_path))
     faults = outcome.timeline.faults
