@@ -55,8 +55,32 @@ def test_every_published_figure_is_one_that_the_benchmark_measures() -> None:
 )
 def test_saturated_case_is_judged_by_its_cpu_against_the_release(cpu_ms: list[float], is_met: bool) -> None:
     costs = {OURS: cpu_ms, "1.0.0": [1, 2, 1], CONSTANT: [0.1] * 3}
-    series = [Series("book", system, [500] * 3, [900] * 3, cost) for system, cost in costs.items()]
+    series = [Series("book", system, [500] * 3, [900] * 3, [1] * 3, cost) for system, cost in costs.items()]
     assert [target.met for target in targets_of(table.figures_of([], series, "1.0.0"))] == [is_met]
+
+
+async def test_clusters_are_loaded_at_once_for_cpu_time_and_in_turn_for_rates(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    running = set()
+
+    async def loaded(servers, *_):
+        running.add(servers)
+        await asyncio.sleep(0)
+        together = len(running)
+        await asyncio.sleep(0)
+        running.remove(servers)
+        return over_http.Slice(Tally(seconds=together, answered=1_000), cpu_seconds=together)
+
+    monkeypatch.setattr(over_http, "loaded_until_rest", loaded)
+    monkeypatch.setattr(paired, "renew", AsyncMock())
+    systems = [
+        paired.System(name, Mock(spec=kind, addresses=[("127.0.0.1", 1)]), Mock())
+        for name, kind in ((OURS, paired.Nodes), ("HEAD", paired.Nodes), ("etcd", paired.Servers))
+    ]
+    measured = await paired.in_turns("book", systems, 2, 1.0, [])
+    assert [(series.per_second, series.cpu_ms) for series in measured] == [([1_000] * 2, [1] * 2)] * 3
+    assert [series.side_by_side_cpu_ms for series in measured] == [[2, 2], [2, 2], []]
 
 
 def test_latency_is_judged_only_at_a_fixed_rate() -> None:

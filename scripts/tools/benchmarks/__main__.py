@@ -34,6 +34,7 @@ from scripts.tools.benchmarks.office import (
     outage,
     plain,
     proxies,
+    required,
     rush,
     scaling,
     writes,
@@ -58,6 +59,7 @@ GOAL_CASES: dict[str, Callable[[Path, Namespace], Coroutine[None, None, dict[str
     "proxies": proxies.run,
     "logins": logins.run,
     "scaling": scaling.run,
+    "required": required.run,
     "streams": streams.run,
     "links": links.run,
 }

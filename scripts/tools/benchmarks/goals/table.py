@@ -15,7 +15,7 @@ from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series, cpu_ratio, r
 from scripts.tools.servers.proxies import FILES as PROXY_FILES
 
 P99_MS = 200  # The required response time.
-MAX_CPU_RATIO = 1.05  # Against the last release. The margin is for the noise of a paired run.
+MAX_CPU_RATIO = 1.03  # Against the last release. The margin is for the noise of a paired run.
 DELAYS_MS = (40, 150)  # One-way delays between nodes.
 OFFICE_SEATS = (100, 1_000)
 # The clusters of the `scaling` case, as (voters, learners). The others are compared with the first.
@@ -71,6 +71,7 @@ def _office(prefix: str, p99_ms: float | None, growth: float | None) -> dict[str
 GOALS = {
     **_office("office", P99_MS, 1.5),
     "office.regression": REGRESSION,
+    "required.regression": REGRESSION,
     **_office("office.against", None, None),
     "office.pages.rate": Goal("1,000 open pages: their reads/s"),
     "office.pages.p99": Goal("1,000 open pages: p99 of all calls, ms", most=P99_MS),
@@ -182,7 +183,9 @@ def figures_of(http: list[Figures], series: list[Series], release: str = "") -> 
         found[f"{ours.case}.p99"] = median(ours.p99_ms)
         found[f"{ours.case}.cpu"] = median(ratios(ours.cpu_ms, beside[CONSTANT].cpu_ms))
         if release in beside:
-            found[f"{ours.case}.regression"] = cpu_ratio(ours.cpu_ms, beside[release].cpu_ms)
+            found[f"{ours.case}.regression"] = cpu_ratio(
+                ours.side_by_side_cpu_ms, beside[release].side_by_side_cpu_ms
+            )
         # The lead is a ratio of the published medians, so that a reader can check it against the table.
         best = max((median(beside[peer].per_second) for peer in STORES if peer in beside), default=0)
         found[f"{ours.case}.lead"] = median(ours.per_second) / best if best else None

@@ -1,5 +1,6 @@
 """Benchmark `office`: the office workload at two sizes and at a fixed rate, in rounds that alternate between sizes and systems.
 
+Further rounds load the systems side by side, to compare their CPU time (`paired.py`).
 A last round on this tree adds open pages (`pages.py`). Then `long_reads.py` measures the bell and a calendar feed.
 """
 
@@ -7,6 +8,7 @@ from __future__ import annotations
 
 import tempfile
 from argparse import Namespace
+from collections import defaultdict
 from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
@@ -21,12 +23,14 @@ from scripts.tools.benchmarks.office.workload import STEADY_PER_SECOND, Administ
 from scripts.tools.benchmarks.people import USERS
 
 Round = dict[str, float]  # The metrics of one round: "rate", "cpu", and the p99 of each call.
+CpuTimes = dict[
+    tuple[str, int], list[float]
+]  # By system and seats: a request's CPU time in each round, in ms.
 
 
 async def one_round(system: paired.System, script: Office, seconds: float) -> Round:
     """Run one round of the workload and return its metrics. Raises RuntimeError on a violation."""
     script.resume()
-    await paired.renew(system)
     load = Load(system.servers.addresses, USERS, script)
     measured = await over_http.loaded_until_rest(system.servers, load, system.world, seconds)
     tally = measured.tally
@@ -65,9 +69,11 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             log_progress(f"case office, round {number + 1} of {chosen.rounds}")
             seconds = chosen.seconds / chosen.rounds
             for system, seats, script, rounds in turns[:: -1 if number % 2 else 1]:
+                await paired.renew(system)
                 rounds.append(await one_round(system, script, seconds))
                 if seats == OFFICE_SEATS[-1]:
                     steady.setdefault(system.name, []).append(await steady_round(system, script, seconds))
+        cpu_ms = await _cpu_side_by_side([turn[:3] for turn in turns], chosen)
         log_progress(f"case office, with {pages.PAGES:,} open pages")
         nodes, _ = clusters[0]
         _, _, script, _ = turns[OFFICE_SEATS.index(pages.SEATS)]
@@ -78,10 +84,10 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             await common.audit(nodes, world)
     figures |= await long_reads.run(Path(tempfile.mkdtemp(dir=folder)))
     measured = {(system.name, seats): rounds for system, seats, _, rounds in turns}
-    print("", *_table(measured), "", *_steady_table(steady), sep="\n", flush=True)
+    print("", *_table(measured, cpu_ms), "", *_steady_table(steady), sep="\n", flush=True)
     release = paired.compared(chosen)[0]
     ours_ms, theirs_ms = (
-        [metrics["cpu"] for seats in OFFICE_SEATS for metrics in measured[name, seats]]
+        [round_ms for seats in OFFICE_SEATS for round_ms in cpu_ms[name, seats]]
         for name in (paired.OURS, release)
     )
     figures["office.regression"] = paired.cpu_ratio(ours_ms, theirs_ms)
@@ -95,6 +101,24 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         small, large = (measured[name, seats] for seats in OFFICE_SEATS)
         figures[f"{prefix}.growth"] = median(_cpu_ratios(large, small))
     return figures
+
+
+async def _cpu_side_by_side(offices: list[tuple[paired.System, int, Office]], chosen: Namespace) -> CpuTimes:
+    """Load all systems at the same moment, with one size after the other."""
+    cpu_ms: CpuTimes = defaultdict(list)
+    for number in range(chosen.rounds):
+        log_progress(f"case office, round {number + 1} of {chosen.rounds} side by side")
+        for size in OFFICE_SEATS:
+            for system in {system.name: system for system, _, _ in offices}.values():
+                await paired.renew(system)
+            loads = {
+                system.name: one_round(system, script, chosen.seconds / chosen.rounds)
+                for system, seats, script in offices
+                if seats == size
+            }
+            for name, metrics in (await paired.side_by_side(loads, number)).items():
+                cpu_ms[name, size].append(metrics["cpu"])
+    return cpu_ms
 
 
 def _cpu_ratios(these: list[Round], those: list[Round]) -> list[float]:
@@ -116,10 +140,10 @@ def _ratio_text(name: str, ratios: list[float]) -> str:
     return "-" if name == paired.OURS else f"{median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
 
 
-def _table(measured: dict[tuple[str, int], list[Round]]) -> list[str]:
+def _table(measured: dict[tuple[str, int], list[Round]], cpu_ms: CpuTimes) -> list[str]:
     rows = []
     for (name, seats), rounds in measured.items():
-        ratio = _ratio_text(name, _cpu_ratios(rounds, measured[paired.OURS, seats]))
+        ratio = _ratio_text(name, paired.ratios(cpu_ms[name, seats], cpu_ms[paired.OURS, seats]))
         rows.append(
             (name, f"{seats:,}", *(shown(median(each[key] for each in rounds)) for key in rounds[0]), ratio)
         )

@@ -18,14 +18,13 @@ import uvloop
 from deskraft.client.errors import DeskraftError
 from scripts.tools.chaos import recorded, records, report, targets, timeline_chart
 from scripts.tools.chaos.requirements import plain_fsync, table
-from scripts.tools.chaos.requirements.run import Outcome, Plan, run
+from scripts.tools.chaos.requirements.run import DESCRIPTORS, Outcome, Plan, run
 from scripts.tools.cluster.listeners import allow_descriptors
 from scripts.tools.machine_speed import free_slow_cores
 
 # By number of nodes. In a shorter run, the calls that are judged after one fault would meet the next.
 MIN_MINUTES = {3: 1.0, 5: 1.5}
 MAX_MINUTES = 5.0  # After that, a person's history may outgrow one page.
-DESCRIPTORS = 4096  # Each person has connections to every node. Some systems start with a limit of 256.
 # By number of nodes. With fewer free slow cores, the nodes and the load are likely to miss the limits on time.
 NEEDED_SLOW_CORES = {3: 1.5, 5: 3.5}
 NOTABLE_LAG_MS = table.P99_MS / 10

@@ -28,6 +28,7 @@ from scripts.tools.machine_speed import python_work_ms
 
 WATCH_SECONDS = 0.5
 HANGS = 2
+DESCRIPTORS = 4096  # Each person has connections to every node. Some systems start with a limit of 256.
 
 
 @dataclass(frozen=True)
