@@ -44,7 +44,7 @@ ROUTES = Routes()
         FORMAT,
         DELIMITER,
     ),
-    problems=("forbidden", "unknown-space"),
+    problems=("forbidden", "unknown-space", "workbook-failed"),
     other_media_types=TABLE_TYPES,
 )
 async def booking_report(context: RequestContext, _: None) -> web.Response:

@@ -57,7 +57,7 @@ ROUTES = Routes()
     "Report booked hours, charges, no-shows and sales by person",
     {200: PeopleReportView},
     query=(*PERIOD, FORMAT, DELIMITER, LANGUAGE),
-    problems=("forbidden", "unknown-space"),
+    problems=("forbidden", "unknown-space", "workbook-failed"),
     other_media_types=TABLE_TYPES,
 )
 async def people_report(context: RequestContext, _: None) -> web.Response:

@@ -64,7 +64,7 @@ def _parse_space(text: str) -> str:
         FORMAT,
         DELIMITER,
     ),
-    problems=("forbidden", "unknown-space", "report-too-large"),
+    problems=("forbidden", "unknown-space", "report-too-large", "workbook-failed"),
     other_media_types=TABLE_TYPES,
 )
 async def occupancy(context: RequestContext, _: None) -> web.Response:

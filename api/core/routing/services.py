@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from deskraft.api.core.transport.access_log import AccessLog
@@ -75,6 +76,7 @@ class CoreServices:
     features: FeatureServices
     outbox: OutboxRunner | None = None  # The outbox runner exists only when the node runs as a process.
     backups: ScheduledBackups | None = None  # Scheduled backups exist only when the node runs as a process.
+    data_dir: Path | None = None  # The data directory, if the node runs as a process.
     loopback_name: LoopbackNameView | None = None
     tracing: Tracing | None = None
     rate_limiter: RateLimiter = field(default_factory=RateLimiter)

@@ -1,7 +1,6 @@
 """A long workbook takes seconds to write, so its request outlasts the usual timeout."""
 
 import asyncio
-from types import SimpleNamespace
 
 import pytest
 
@@ -22,6 +21,6 @@ async def test_workbook_that_takes_longer_than_a_usual_request_arrives(
         await asyncio.sleep(1.2 * request_seconds)
         return write(table)
 
-    monkeypatch.setattr(spreadsheet, "asyncio", SimpleNamespace(to_thread=slowly))
+    monkeypatch.setattr(spreadsheet.asyncio, "to_thread", slowly)
     answer = await node.get(path, await node.admin())
     assert (answer.status, answer.content_type) == (200, spreadsheet.XLSX_TYPE)
