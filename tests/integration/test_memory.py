@@ -50,9 +50,11 @@ NODE = """
 import gc, signal, sys
 from pathlib import Path
 from deskraft.api.core import spreadsheet, xlsx
+from deskraft.api.core.routing import dispatcher
 from deskraft.node.runtime import garbage_collector
 garbage_collector.FREEZE_ABOVE_SECONDS = -1
 spreadsheet.MAX_EXPORT_SECONDS = 600
+dispatcher.Deadlines = lambda _, kind=dispatcher.Deadlines: kind(600)
 xlsx.MAX_ROWS_IN_MEMORY = {in_memory}
 def count_blocks(*_):
     gc.collect()
