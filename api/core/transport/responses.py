@@ -85,7 +85,7 @@ def empty_response(index: int, *, status: int = 204, extra: Iterable[tuple[str, 
 
 def content_response(
     body: bytes, media_type: str, index: int, *, extra: Iterable[tuple[str, str]] = ()
-) -> web.Response:
+) -> ContentResponse:
     """Return a response of any media type, such as a page, a script or plain text."""
     headers = _prepared(media_type)
     headers[INDEX_HEADER] = str(index)
