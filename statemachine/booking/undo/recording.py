@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import policies
-from deskraft.statemachine.booking.approval.held_places import approved_place, held_besides, place_of
+from deskraft.statemachine.booking.approval.held_places import held_besides, place_of
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.rooms.limits import gap_cells
@@ -37,7 +37,10 @@ def record_for_undo(tables: Tables, context: ApplyContext, booking: Booking) -> 
 
 
 def _record_of(tables: Tables, context: ApplyContext, booking: Booking) -> UndoRecord:
-    places = place_of(booking), *held_besides(booking, approved_place(tables, booking))
+    places = [_held(tables, booking.user_id, place_of(booking))]
+    request = tables.requests.open.get(booking.id)
+    if request is not None:
+        places += (_held(tables, booking.user_id, place) for place in held_besides(booking, request.approved))
     meeting = tables.meetings.by_booking.get(booking.id)
     payment = tables.passes.payments.get(booking.id)
     return UndoRecord(
@@ -45,10 +48,10 @@ def _record_of(tables: Tables, context: ApplyContext, booking: Booking) -> UndoR
         user_id=booking.user_id,
         index=context.index,
         expires_at_ms=context.now_ms + EXACT_UNDO_MS,
-        places=tuple(_held(tables, booking.user_id, place) for place in places),
+        places=tuple(places),
         placement_count=tables.undo.placements_of(booking.user_id).count,
         headcount=1 if meeting is None else meeting.headcount,
-        request=tables.requests.open.get(booking.id),
+        request=request,
         check_in=tables.check_ins.expected.get(booking.id),
         payment=payment,
         not_covered=not_covered_before(tables, context, payment),
