@@ -9,8 +9,7 @@ from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat, Ma
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.spaces.spaces.model import Outage
 from scripts.tools.model.builders import FREE_CELL, HOUR, World, new_space
-from tests.statemachine.gates.test_waitlist import run_until
-from tests.statemachine.support.offices import StaffedOffice
+from tests.statemachine.support.offices import StaffedOffice, run_until
 from tests.statemachine.support.worlds import send_ok
 
 

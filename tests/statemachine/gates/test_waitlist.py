@@ -8,26 +8,15 @@ from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
-from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Outage, PutSeat, SeatDetails
 from scripts.tools.model.builders import FREE_CELL, HOUR
 from tests.statemachine.support.accounts import log_in
 from tests.statemachine.support.bookings import decide_request
-from tests.statemachine.support.offices import StaffedOffice
+from tests.statemachine.support.offices import StaffedOffice, run_until
 from tests.statemachine.support.spaces import send_with_consent
-from tests.statemachine.support.worlds import MINUTE_MS, assert_valid_and_restorable, drain, send_ok
+from tests.statemachine.support.worlds import drain, send_ok
 
 HOURS = AccountKey("ann", "", "desk_hour")
-
-
-def run_until(office, minutes):
-    """Fire each timer at its own time, up to so many minutes after FREE_CELL."""
-    until_ms = FREE_CELL * CELL_MS + minutes * MINUTE_MS
-    while (due_ms := office.state.due_ms) is not None and due_ms <= until_ms:
-        office.now_ms = max(office.now_ms, due_ms)
-        office.batch()
-    office.now_ms = until_ms
-    assert_valid_and_restorable(office)
 
 
 def desks_of(office, user="ann"):

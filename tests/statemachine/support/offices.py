@@ -16,10 +16,11 @@ from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import GiveUpDays
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Policy, PutSeat, SeatDetails, SpaceRules
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, OPEN_CELL, SEATS, TODAY, World, new_space
+from tests.statemachine.support.worlds import MINUTE_MS, assert_valid_and_restorable
 
 TEN = FREE_CELL  # The cell at 10:00. The test clock starts at 08:00.
 MIDNIGHT = TODAY * CELLS_PER_DAY
@@ -92,3 +93,13 @@ class LargeOffice(World):
 
     def status(self, waiter_id):
         return self.state.waitlist.by_id[waiter_id].status
+
+
+def run_until(office, minutes):
+    """Fire each timer at its own time, up to so many minutes after FREE_CELL."""
+    until_ms = FREE_CELL * CELL_MS + minutes * MINUTE_MS
+    while (due_ms := office.state.due_ms) is not None and due_ms <= until_ms:
+        office.now_ms = max(office.now_ms, due_ms)
+        office.batch()
+    office.now_ms = until_ms
+    assert_valid_and_restorable(office)
