@@ -17,7 +17,8 @@ class SinkView(Struct, frozen=True):
     """A sink: a destination for events. `cursor` is the last processed event, and `behind` counts the events after it.
 
     `troubled_since` is when the sink became unavailable. `why` is the cause, or else the error of the newest
-    event that waits for a retry. `next_attempt_at` is the time of the next retry. Only a webhook has a `url`.
+    event that waits for a retry. `next_attempt_at` is the time of the next retry. Only a webhook has a `url`,
+    and `pending`: all events that it has yet to get. Beyond 5,000 events after the cursor, those of any type count.
     """
 
     id: str
@@ -36,6 +37,7 @@ class SinkView(Struct, frozen=True):
     next_attempt_at: Instant | None
     revision: str
     url: str | None = None
+    pending: int | None = None
 
 
 class SinksView(Struct, frozen=True):

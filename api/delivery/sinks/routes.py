@@ -23,6 +23,7 @@ from deskraft.api.core.routing.paging import next_link
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.delivery.sinks.errors import current_error
+from deskraft.api.delivery.sinks.pending import pending_count
 from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, to_public_event
 from deskraft.statemachine.delivery.sinks.model import (
     DropLetters,
@@ -58,9 +59,8 @@ ROUTES = Routes()
 )
 async def sinks(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    return json_response(
-        SinksView([sink_view(context, sink) for sink in state.outbox.sinks.values()]), context.index
-    )
+    views = [await sink_view(context, sink) for sink in tuple(state.outbox.sinks.values())]
+    return json_response(SinksView(views), context.index)
 
 
 @ROUTES.get(
@@ -68,7 +68,7 @@ async def sinks(context: RequestContext, _: None) -> web.Response:
 )
 async def sink(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    return json_response(sink_view(context, _found(context, state)), context.index)
+    return json_response(await sink_view(context, _found(context, state)), context.index)
 
 
 @ROUTES.post(
@@ -81,7 +81,7 @@ async def sink(context: RequestContext, _: None) -> web.Response:
 )
 async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
     """No events are delivered to the sink until it is resumed."""
-    return _shown(context, await submit(context, SetSink(_sink_id(context), "paused"), body))
+    return await _shown(context, await submit(context, SetSink(_sink_id(context), "paused"), body))
 
 
 @ROUTES.post(
@@ -94,7 +94,7 @@ async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
     """Resumes a sink that was paused, or was disabled by a 410 response. Delivery continues from where it stopped."""
-    return _shown(context, await submit(context, SetSink(_sink_id(context), "active"), body))
+    return await _shown(context, await submit(context, SetSink(_sink_id(context), "active"), body))
 
 
 @ROUTES.delete(
@@ -183,7 +183,7 @@ def _place(event_id: str, at: int) -> EventPosition:
     return place
 
 
-def sink_view(context: RequestContext, sink: Sink) -> SinkView:
+async def sink_view(context: RequestContext, sink: Sink) -> SinkView:
     """Return the admin API view of a sink, without its signing keys."""
     state = context.services.replica.state
     retries = state.outbox.held.get(sink.id, {})
@@ -204,11 +204,12 @@ def sink_view(context: RequestContext, sink: Sink) -> SinkView:
         next_attempt_at=instant_of_ms(min(row.due_ms for row in retries.values())) if retries else None,
         revision=sink.revision,
         url=webhook_url(context, sink.id, sink.webhook) if sink.webhook is not None else None,
+        pending=await pending_count(state, sink),
     )
 
 
-def _shown(context: RequestContext, outcome: Outcome) -> web.Response:
-    view = sink_view(context, _sink_in(outcome))
+async def _shown(context: RequestContext, outcome: Outcome) -> web.Response:
+    view = await sink_view(context, _sink_in(outcome))
     return json_response(view, context.index)
 
 

@@ -192,16 +192,8 @@ class WebhookTransport:
         self._poster = poster
 
     def wants(self, sink: Sink, place: EventPosition, event: Event, state: State) -> bool:
-        """Return whether the event matches the webhook's type and space filters. A chat webhook gets only events that have a chat message."""
-        webhook = sink.webhook
-        if webhook is not None and webhook.chat and not has_message(event):
-            return False
-        if webhook is None or not (webhook.types or webhook.space_ids):
-            return webhook is not None
-        public_event = to_public_event(event)
-        return _is_of(public_event.type, webhook.types) and (
-            not webhook.space_ids or any(space_id in webhook.space_ids for space_id in public_event.spaces)
-        )
+        """Return whether the sink is a webhook whose filters the event matches."""
+        return sink.webhook is not None and is_wanted(sink.webhook, event)
 
     async def deliver(self, delivery: Delivery) -> Result:
         """Make one attempt to post the signed event to the webhook."""
@@ -255,6 +247,18 @@ def result_of(answer: WebhookResponse, webhook: Webhook | None = None) -> Result
             after_ms = min(error.retry_after_ms, MAX_RETRY_AFTER_SECONDS * 1000)
         away = away or status in CHAT_SERVES_NOBODY or error.chat_is_gone
     return Retry(why, after_ms, away=away)
+
+
+def is_wanted(webhook: Webhook, event: Event) -> bool:
+    """Return whether the event matches the webhook's types and spaces. A chat gets only events that have a message."""
+    if webhook.chat and not has_message(event):
+        return False
+    if not (webhook.types or webhook.space_ids):
+        return True
+    public_event = to_public_event(event)
+    return _is_of(public_event.type, webhook.types) and (
+        not webhook.space_ids or any(space_id in webhook.space_ids for space_id in public_event.spaces)
+    )
 
 
 def _is_of(kind: str, wanted: Sequence[str]) -> bool:

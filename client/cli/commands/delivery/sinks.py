@@ -90,6 +90,8 @@ def _shown(found: Sink) -> None:
     if found.url is not None:
         lines.append(f"  to {found.url}")
     lines.append(f"  processed through {found.cursor}, {found.behind} behind; delivered {found.delivered}")
+    if found.pending:
+        lines.append(f"  pending {found.pending}")
     if found.held:
         due = f", next attempt {render.utc(found.next_attempt_at)} UTC" if found.next_attempt_at else ""
         lines.append(f"  held back {found.held}{due}")
