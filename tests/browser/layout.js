@@ -11,6 +11,7 @@ async ({ route = "", taps = [], shows = "" }) => {
   const QUIET_MS = 120; // A screen is complete when it is not busy and has not changed for this long.
   const SLACK_PX = 1.5; // Browsers round differently.
   const PADDING_PX = 5; // The least room between a label and the outer edge of its button.
+  const CLEAR = "rgba(0, 0, 0, 0)";
   const ARROW_PX = 16; // The room that a dropdown's arrow takes.
 
   const styleOf = (node) => getComputedStyle(node);
@@ -205,8 +206,9 @@ async ({ route = "", taps = [], shows = "" }) => {
       const button = text.parentElement.closest("button, .button, .chip, .picks label > span");
       if (!button || button.closest(MAY_BE_CUT)) continue;
       if ([...spilledLabels([text])].length) continue;
-      const { borderLeftColor: colour, borderLeftWidth: width } = styleOf(button);
-      if (colour === "rgba(0, 0, 0, 0)" || width === "0px") continue;
+      const { borderLeftColor: colour, borderLeftWidth: width, backgroundColor } = styleOf(button);
+      const isFilledChip = button.matches(".chip") && backgroundColor !== CLEAR;
+      if (!isFilledChip && (colour === CLEAR || width === "0px")) continue;
       const box = button.getBoundingClientRect();
       const touches = (rect) => Math.min(rect.left - box.left, box.right - rect.right) < PADDING_PX;
       if (rectsOf(text, 0, text.data.trimEnd().length).some(touches)) yield `the text touches the border of ${describe(button)}`;

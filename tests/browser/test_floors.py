@@ -31,7 +31,10 @@ async def test_switching_floor_shows_its_zones_and_seats(
     desks = page.locator(".book-desk")
     await expect(desks).to_have_count(2)
     await expect(page.locator(".book-zones li")).to_have_text(["Hall 1"])
+    for _ in range(2):
+        await page.locator("[data-zoom=plus]").click()
     await page.get_by_role("button", name="2", exact=True).click()
+    assert await page.locator(".plan-view").evaluate("(view) => view.scrollWidth <= view.clientWidth")
     await expect(page.locator(".book-zones li")).to_have_text(["Hall 2"])
     await assert_accessible(page)
     await assert_no_sideways_scroll(page)

@@ -52,15 +52,16 @@ async def test_visitor_who_leaves_book_after_the_log_in_reads_not_booked(node, o
     await assert_book_only_offers(page, node, alice)
 
 
-async def test_visitor_who_returns_from_single_sign_on_reads_not_booked(node, open_page):
+async def test_visitor_who_returns_from_single_sign_on_reads_the_next_step(node, open_page):
     async with identity_provider(node):
         page = await press_book_as_visitor(node, open_page)
+        await page.evaluate("localStorage.removeItem('has-logged-in')")
         async with page.expect_response("**/me/week*"):
             await page.get_by_role("link", name="Continue with Corp").click()
-    await expect(page.locator(".toast")).to_contain_text(NOT_BOOKED)
+    await expect(page.locator(".toast:not(.bad)")).to_contain_text("press Book. You chose Desk A1")
     await bar(page).locator(".main").click()
     await expect(bar(page)).to_have_attribute("data-mode", "done")
-    assert await page.get_by_text("Not booked").count() == 0
+    assert await page.get_by_text("One step is left").count() == 0
 
 
 async def test_visitor_who_reloads_after_the_log_in_reads_not_booked_once(node, open_page):

@@ -38,6 +38,8 @@ async def test_days_off_for_over_a_year_name_the_limit_and_mark_the_field_until_
     await expect_refusal(page, "Предел в днях — 366", "last")
     await dialog(page).locator("[name=last]").fill(MONDAY)
     await expect(page.locator("[aria-invalid]")).to_have_count(0)
+    await submit_dialog(page)
+    await expect(page.locator(".toast")).to_contain_text("Отдано: Desk F1, 23 нояб.")
 
 
 async def test_hand_over_to_the_same_person_is_refused_in_plain_words(coworking):

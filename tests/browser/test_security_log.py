@@ -7,8 +7,10 @@ import asyncio
 from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
+from tests.api.support.paths import USERS
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
+from tests.browser.owners import called
 from tests.browser.pages import assert_accessible
 from tests.browser.support.navigation import open_admin_view
 
@@ -58,3 +60,17 @@ async def test_registration_solves_proof_of_work_and_admin_deletes_account(
     await page.get_by_role("button", name="Delete permanently").click()
     await page.wait_for_url("**/admin/people")
     assert node.replica.state.user_by_login_key("bobby") is None
+
+
+async def test_logs_name_a_deleted_account_without_its_id(node: Node, page: Page) -> None:
+    admin, (olga_id, ivan_id) = await node.admin(), [await node.register(login) for login in ("olga", "ivan")]
+    await called(node, admin, f"{USERS}/{olga_id}/promote")
+    await called(node, (await node.tokens("olga"))["access_token"], f"{USERS}/{ivan_id}/block")
+    for user_id in (olga_id, ivan_id):
+        assert (
+            await node.client.delete(f"{USERS}/{user_id}", headers={"Authorization": f"Bearer {admin}"})
+        ).ok
+    for log in ("audit", "security"):
+        await open_admin_view(page, log)
+        sentence = "A deleted account blocked a deleted account"
+        await expect(page.locator("[data-what=user-blocked]")).to_contain_text(sentence)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from playwright.async_api import Page
 
 from deskraft.api.app import SERVICES
 from deskraft.statemachine.limits import BURST_MS
@@ -15,6 +16,7 @@ from tests.browser.conftest import OpenPage
 from tests.browser.finger import Finger, at_rest
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
+from tests.browser.support.navigation import open_admin_view
 
 
 @pytest.mark.nightly
@@ -176,3 +178,20 @@ async def test_sso_login_started_on_node_url_continues_at_public_url(
         await page.get_by_role("link", name="Continue with Corp").click()
         await expect(page.locator("#who")).to_have_text("ada")
         assert page.url.startswith(web.public_url)
+
+
+async def test_admin_unlinks_a_members_identity(node: Node, page: Page, open_page: OpenPage) -> None:
+    async with identity_provider(node):
+        member = await open_page(str(node.client.make_url("/")))
+        await set_clock(member, node)
+        await member.locator("#login").click()
+        await member.get_by_role("link", name="Continue with Corp").click()
+        await expect(member.locator("#account")).to_be_visible()
+        await member.close()
+    (user_id,) = node.replica.state.sso.by_user
+    assert (await node.post(f"/api/v1/admin/users/{user_id}/reset-password", {}, await node.admin())).ok
+    await open_admin_view(page, f"people?id={user_id}")
+    await page.get_by_role("button", name="Unlink: Corp").click()
+    await page.locator("dialog footer button").last.click()
+    await expect(page.get_by_role("button", name="Unlink")).to_have_count(0)
+    assert not node.replica.state.sso.identities

@@ -11,7 +11,9 @@ import openpyxl
 
 from deskraft.api.core.spreadsheet import with_guards
 from tests.api.support.imports import exported_rows, import_table
+from tests.api.support.paths import GROUPS, HQ
 from tests.browser.assertions import expect
+from tests.browser.owners import called
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 from tests.browser.support.navigation import open_admin_view
 
@@ -187,3 +189,25 @@ async def test_corrected_file_at_the_same_path_replaces_the_preview(node, page, 
     await form.locator("[data-act=import]").click()
     await expect(form).to_contain_text("Imported.")
     assert node.replica.state.spaces.by_id["hq"].seats[-1].label == "Window"
+
+
+async def test_import_preview_gives_names_and_not_ids(node, page):
+    admin = await node.admin()
+    await called(node, admin, GROUPS, {"id": "acme-gmbh", "name": "Acme GmbH"})
+    await called(node, admin, f"{HQ}/seat-changes", {"add": [{"label": "Стул 1"}]})
+    await open_admin_view(page, "tables")
+    form = page.locator(".table-import")
+    for what, table, name in (
+        ("seats", "Desk\nСтул 2\n", "Стул 2"),
+        ("bookings", "Desk,Date,Time,Guest\nСтул 1,2026-12-01,9:00-11:00,Nina\n", "Стул 1"),
+        ("people", "Login,Groups\nnina,Acme GmbH\n", "Acme GmbH"),
+    ):
+        await form.locator("[name=what]").select_option(what)
+        if what != "people":
+            await form.locator("[name=space]").select_option("hq")
+        file = {"name": f"{what}.csv", "mimeType": "text/csv", "buffer": table.encode()}
+        await form.locator("[name=file]").set_input_files(file)
+        await form.get_by_role("button", name="Check the file").click()
+        row = form.locator("tr[data-action=added]")
+        await expect(row).to_contain_text(name)
+        assert not {"hq", "Stul-1", "Stul-2", "acme-gmbh"} & set(await row.locator("td").all_inner_texts())

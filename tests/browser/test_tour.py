@@ -24,6 +24,9 @@ async def test_demo_tour_opens_from_its_tab_and_can_be_reopened(
         hint = page.get_by_role("region", name=f"Tip {number} of {HINTS}")
         await expect(hint).to_be_visible()
         await expect(page.locator(".tour-at")).to_be_in_viewport()
+        if number == 3:  # This hint is about the selection.
+            own, selection = await hint.bounding_box(), await page.locator(".book-bar").bounding_box()
+            assert own and selection and own["y"] + own["height"] <= selection["y"]
         await assert_accessible(page, within="#tour, .tour-at" if number > 1 else "")
         await hint.get_by_role("button", name="Next" if number < HINTS else "Done").click()
     await expect(page.locator("#tour, .tour-at")).to_have_count(0)

@@ -36,6 +36,7 @@ PROTECTED = {
     "admin/rules.js": (1, ONLY_EDITS),
     "admin/setup/rules.js": (1, ONLY_EDITS),
     "admin/sso.js": (2, FRESH_COPY),
+    "admin/webhooks.js": (1, ONLY_EDITS),
     "book/company.js": (1, FRESH_COPY),
     "book/preferences.js": (1, FRESH_COPY),
     "desk/actions.js": (1, ONLY_EDITS),

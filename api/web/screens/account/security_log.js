@@ -16,22 +16,29 @@ const PATH = "/api/v1/me/security-log";
 /** Format the device, IP address and identity provider of a log record or session. */
 export const originText = (each) => [each.device, each.address, each.provider].filter(Boolean).join(" · ");
 
-function title(record) {
+/** Return whether a log names a party by a generated ID, as it does accounts, and not by a name such as a space's. */
+export const isGeneratedId = (id) => /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
+
+/** Describe a record. In the user's `own` log, other people have no names; elsewhere only deleted accounts lack one. */
+function title(record, isOwn = true) {
   const { what, actor, subject } = record;
   if (knows(`security.what.${what}`)) return translate(`security.what.${what}`);
-  const who =
-    both(record.actor_display_name, record.actor_login) ||
-    (actor ? translate("security.somebody") : "Deskraft");
+  const unnamedActor = translate(
+    !isOwn && isGeneratedId(actor) ? "security.deletedActor" : "security.somebody",
+  );
+  const who = both(record.actor_display_name, record.actor_login) || (actor ? unnamedActor : "Deskraft");
+  const isAccount = isGeneratedId(subject) && !what.startsWith("sink-");
+  const unnamed = isAccount ? translate(isOwn ? "security.otherAccount" : "security.deleted") : subject;
   return knows(`admin.did.${what}`)
     ? translate(`admin.did.${what}`, {
         who,
-        subject: both(record.subject_display_name, record.subject_login) || subject,
+        subject: both(record.subject_display_name, record.subject_login) || unnamed,
       })
     : what;
 }
 
-function row(each, beside) {
-  const name = title(each) + (each.count > 1 ? ` ×${each.count}` : "");
+function row(each, beside, isOwn) {
+  const name = title(each, isOwn) + (each.count > 1 ? ` ×${each.count}` : "");
   return item(
     { what: each.what },
     name,
@@ -48,7 +55,7 @@ export function recordList(path, filters, beside) {
   const draw = (cursor = "") =>
     load(foot, async () => {
       const { items, next, retention_days: days } = await api.get(path, { ...filters, cursor });
-      rows.append(...items.map((each) => row(each, beside)));
+      rows.append(...items.map((each) => row(each, beside, path === PATH)));
       fill(
         foot,
         next

@@ -3,13 +3,14 @@
 import { load, ValidationError } from "../../lib/components.js";
 import { submitting } from "../../lib/dialog.js";
 import { choice, clear, el, fill } from "../../lib/dom.js";
-import { knows } from "../../lib/i18n.js";
+import { knows, translate } from "../../lib/i18n.js";
 import { api, filled } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { searchKey } from "../../lib/search.js";
 import { labelOf, spaceName, spaces } from "../../lib/spaces.js";
 import { nearMoment } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
+import { isGeneratedId } from "../account/security_log.js";
 import { field, frame, rawRecord, t } from "./common.js";
 
 const ENOUGH = 20; // per click on "more", fetch pages until this many records match the filter
@@ -61,18 +62,22 @@ async function subjectNamed(text, all) {
   return found.length === 1 ? found[0] : text;
 }
 
+/** Name the subject of a record. An ID without a login belongs to a webhook or a deleted account. */
+function subjectText({ what, subject, subject_login: login, subject_display_name: name }) {
+  if (subject === "guest") return t("guest");
+  if (name || login) return name || login;
+  if (GROUPS.spaces.test(what)) return placeText(subject);
+  return isGeneratedId(subject) && !GROUPS.sinks.test(what) ? translate("security.deleted") : subject;
+}
+
 function line(each) {
+  const unnamedActor = isGeneratedId(each.actor) ? translate("security.deletedActor") : "—";
   const key = `did.${each.what}`;
   const values = {
     who:
-      (each.actor_display_name || each.actor_login || "—") +
+      (each.actor_display_name || each.actor_login || unnamedActor) +
       (each.token ? ` (${each.token_name ?? each.token})` : ""),
-    subject:
-      each.subject === "guest"
-        ? t("guest")
-        : each.subject_display_name ||
-          each.subject_login ||
-          (GROUPS.spaces.test(each.what) ? placeText(each.subject) : each.subject),
+    subject: subjectText(each),
     what: each.what,
   };
   return el(

@@ -3,12 +3,12 @@
 import { submitting } from "../../lib/dialog.js";
 import { choice, el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
-import { translate } from "../../lib/i18n.js";
+import { knows, translate } from "../../lib/i18n.js";
 import { allPages } from "../../lib/pages.js";
 import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { button } from "../../lib/ui.js";
-import { recordList } from "../account/security_log.js";
+import { isGeneratedId, recordList } from "../account/security_log.js";
 import { field, frame, href, t } from "./common.js";
 
 const PATH = "/api/v1/admin/security-log";
@@ -23,10 +23,12 @@ async function saveReceipt() {
   saveFile(JSON.stringify(await api.get(`${PATH}/receipt`)), "application/json", "receipt.json");
 }
 
-const person = ({ subject, subject_login, subject_display_name: name }) =>
-  subject_login
-    ? el("a", { href: href("security", { user_id: subject }), text: name || subject_login })
-    : null;
+function person({ what, subject, subject_login, subject_display_name: name }) {
+  // The other records name their subject in their sentence.
+  const isDeleted = isGeneratedId(subject) && knows(`security.what.${what}`);
+  const text = name || subject_login || (isDeleted && translate("security.deleted"));
+  return text ? el("a", { href: href("security", { user_id: subject }), text }) : null;
+}
 
 function show(container, { user_id = "", what = "", address = "" }) {
   const body = frame(container, "security", [

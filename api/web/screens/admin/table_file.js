@@ -4,6 +4,8 @@ import { ValidationError } from "../../lib/components.js";
 import { choice, el } from "../../lib/dom.js";
 import { field, folded, t } from "../../lib/forms.js";
 import { knows, translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
+import { labelOf, spaceName, spaces } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { DATE_FIELDS, DATE_ORDERS, ENCODINGS, MAX_FILE_BYTES, MAX_MAPPED_COLUMNS } from "./facts.js";
 
@@ -73,12 +75,41 @@ export class TableFile {
     this.options = {};
     this.corrected = false;
     this.questions = new Map(); // Cached, because responses omit answered questions and the user may change an answer.
+    this.groupNames = new Map();
+    this.naming = Promise.resolve();
   }
 
   reset() {
     this.options = {};
     this.corrected = false;
     this.questions.clear();
+    this.naming = this.readNames().catch(() => {}); // The preview can do with IDs.
+  }
+
+  /** Read the names of the groups and seats, which a preview gives by their IDs. */
+  async readNames() {
+    const [groups] = await Promise.all([api.get("/api/v1/admin/groups"), spaces()]);
+    this.groupNames = new Map(groups.items.map(({ id, name }) => [id, name]));
+  }
+
+  /** Return a row of the preview with names in place of IDs. A seat's ID stays if the file has it beside the name. */
+  withNames(row, reading) {
+    if (row.action === "skipped") return row; // It has the file's own cells.
+    const hasIds = ["seat", "label"].every((name) => reading?.columns.some(({ field }) => field === name));
+    const groups = (ids) =>
+      ids
+        .split(", ")
+        .map((id) => this.groupNames.get(id) ?? id)
+        .join(", ");
+    const { space, label } = row.values;
+    const namers = { space: spaceName, seat: (id) => labelOf(space, id), group: groups, groups };
+    const named = (values) =>
+      Object.fromEntries(
+        Object.entries(values)
+          .filter(([name]) => name !== "seat" || !label || hasIds)
+          .map(([name, text]) => [name, namers[name]?.(text) ?? text]),
+      );
+    return { ...row, values: named(row.values), before: named(row.before) };
   }
 
   /** Return the request fields with the base64-encoded file and the user's parsing options. */
@@ -87,6 +118,7 @@ export class TableFile {
     if (!file) throw new ValidationError(t("file.changed"));
     if (file.size > MAX_FILE_BYTES)
       throw new ValidationError(t("line.file-too-large", { value: MAX_FILE_BYTES / 2 ** 20 }));
+    await this.naming;
     return { file: await base64Of(file), ...this.given() };
   }
 
@@ -124,7 +156,10 @@ export class TableFile {
       notes.length > 0 && lineList(notes, t("file.warnings")),
       reading && !done && this.corrections(reading, lines),
       preview.length > 0 &&
-        rows(preview, done ? t(found.left ? "file.leftOrSkipped" : "file.skipped") : t("preview")),
+        rows(
+          preview.map((row) => this.withNames(row, reading)),
+          done ? t(found.left ? "file.leftOrSkipped" : "file.skipped") : t("preview"),
+        ),
     );
   }
 

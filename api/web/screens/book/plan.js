@@ -99,7 +99,9 @@ export class Plan {
     fill(
       this.floors,
       floors.map((floor) =>
-        button(floor || translate("book.main-floor"), () => this.show(floor), "quiet", { data: { floor } }),
+        button(floor || translate("book.main-floor"), () => this.showWhole(floor), "quiet", {
+          data: { floor },
+        }),
       ),
     );
     this.show(floors.includes(this.floor) ? this.floor : (floors[0] ?? ""));
@@ -123,6 +125,13 @@ export class Plan {
     // The bar covers the middle of the plan until the page scrolls, so the desk goes into the upper part.
     target.y += this.view.node.clientHeight * OPENING_LIFT;
     this.view.reveal(() => target, true);
+  }
+
+  /** Switch to a floor and zoom out, because the part in view may be empty there. */
+  showWhole(floor) {
+    this.view.zoom = 1;
+    this.show(floor);
+    this.view.resize();
   }
 
   /** Switch to a floor and draw it. */

@@ -1,7 +1,7 @@
 // Carries a visitor's press on Book across the log-in, which recreates the screen.
 //
 // The press belongs to the log-in that it has asked for, and to that visit to Book. If the new screen cannot take it, or
-// the tab leaves the page as in a single sign-on, the user is told that nothing was booked.
+// the tab leaves the page, the user is told that nothing was booked. After a single sign-on, they are asked to press again.
 
 import { translate } from "../../lib/i18n.js";
 import { route } from "../../lib/route.js";
@@ -9,9 +9,9 @@ import { onDeparture, onUser, user } from "../../lib/session.js";
 import { toast } from "../../lib/ui.js";
 import { summaryOf } from "./sentences.js";
 
-const INTERRUPTED = "interrupted-press"; // The sessionStorage key of the message for the tab's next page.
+const INTERRUPTED = "interrupted-press"; // The sessionStorage key of the messages for the tab's next page.
 
-/** @type {{ place: any, notBooked: string, isLoggedIn: boolean } | null} */
+/** @type {{ place: any, notBooked: string, nextStep: string, isLoggedIn: boolean } | null} */
 let press = null;
 let removeMessage = () => {};
 
@@ -19,7 +19,8 @@ const notBookedText = (place) => translate("outcome.not-booked", { what: summary
 
 /** Keep the confirmed seat and time, unless the promise of the log-in rejects. */
 export async function keepPress(place, loggingIn) {
-  press = { place, notBooked: notBookedText(place), isLoggedIn: false };
+  const nextStep = translate("book.press-again", { what: summaryOf(place) });
+  press = { place, notBooked: notBookedText(place), nextStep, isLoggedIn: false };
   await loggingIn.catch((error) => {
     press = null;
     throw error;
@@ -36,23 +37,28 @@ export function takePress() {
   return place;
 }
 
-function showMessage(text) {
-  removeMessage = toast(text, { kind: "bad" });
+function showMessage(text, kind = "bad") {
+  removeMessage = toast(text, { kind });
 }
 
 export const sayNotBooked = (place) => showMessage(notBookedText(place));
 
 export const clearNotBooked = () => removeMessage();
 
+/** Return whether a press was still open when the tab left the previous page. The user may have signed on since. */
+export const hasInterruptedPress = () => INTERRUPTED in sessionStorage;
+
 /** Report the press that was still open when the tab left the previous page. */
 export function reportInterruptedPress() {
-  const text = sessionStorage.getItem(INTERRUPTED);
+  const [notBooked, nextStep] = sessionStorage.getItem(INTERRUPTED)?.split("\n") ?? [];
   sessionStorage.removeItem(INTERRUPTED);
-  if (text) showMessage(text);
+  if (nextStep && user() && route().path === "book") showMessage(nextStep, "warn");
+  else if (notBooked) showMessage(notBooked);
 }
 
 addEventListener("pagehide", () => {
-  if (press) sessionStorage.setItem(INTERRUPTED, press.notBooked);
+  if (press)
+    sessionStorage.setItem(INTERRUPTED, `${press.notBooked}\n${press.isLoggedIn ? "" : press.nextStep}`);
   press = null;
 });
 

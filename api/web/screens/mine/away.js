@@ -5,6 +5,7 @@ import { form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { dateOf } from "../../lib/time.js";
+import { toast } from "../../lib/ui.js";
 import { confirmExpired } from "../passes/refund.js";
 import { roomOf } from "../rooms/attendees.js";
 import { lacksMail } from "../rooms/unmailed.js";
@@ -66,8 +67,9 @@ export function openAway(done, assignments = [], bookings = []) {
       const { first, last } = days.read();
       if (!(await confirmExpired(bookings.filter(isAway)))) return;
       const answer = await api.post("/api/v1/bookings/cancel-days", { first, last });
-      await releaseAll(assignments, first, last);
-      reportCancelled(answer);
+      const released = await releaseAll(assignments, first, last);
+      if (!released || answer.cancelled.length || answer.kept.length) reportCancelled(answer);
+      if (released) toast(released, { isPostscript: true });
       done();
     },
   });

@@ -58,6 +58,7 @@ function begin() {
       else draw();
     };
     box.setAttribute("aria-label", title);
+    box.classList.toggle("above", text === "tour.book"); // That hint is about the bar at the bottom.
     fill(
       box,
       el("h2", { tabindex: "-1", text: title }),
