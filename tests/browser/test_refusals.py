@@ -35,7 +35,7 @@ async def test_days_off_for_over_a_year_name_the_limit_and_mark_the_field_until_
     await page.get_by_role("button", name="Меня не будет").click()
     await dialog(page).locator("[name=first]").fill(MONDAY)
     await dialog(page).locator("[name=last]").fill("2028-01-01")
-    await expect_refusal(page, "Предел в днях — 366", "last")
+    await expect_refusal(page, "Предел в днях — 365", "last")
     await dialog(page).locator("[name=last]").fill(MONDAY)
     await expect(page.locator("[aria-invalid]")).to_have_count(0)
     await submit_dialog(page)
