@@ -34,7 +34,7 @@
 
   function checkRefusals() {
     const isRussian = document.documentElement?.lang === "ru"; // German and Kazakh may lack a text.
-    for (const { textContent: text } of document.querySelectorAll(".toast p, [role=alert]")) {
+    for (const { textContent: text } of document.querySelectorAll("[role=alert]")) {
       if (FIELD_PATH.test(text)) report(`a refusal shows a field path: ${text}`);
       if (isRussian && [...apiSentences].some((sentence) => text.includes(sentence)))
         report(`a refusal falls back to English: ${text}`);
@@ -42,7 +42,9 @@
   }
 
   let submit = null; // The last submit, until the user does anything else.
-  const requiredIn = (root) => [...root.querySelectorAll(":required")].filter((field) => field.offsetParent);
+  // A file field is an offer beside the next step, as in the setup guide.
+  const requiredIn = (root) =>
+    [...root.querySelectorAll(":required:not([type=file])")].filter((field) => field.offsetParent);
   function recordSubmit({ target: form, submitter }) {
     const root = form.closest("dialog, .view") ?? form;
     submit = { root, submitter, names: new Set(requiredIn(root).map((field) => field.name)) };

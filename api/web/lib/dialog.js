@@ -202,7 +202,8 @@ export async function stillWanted(reading) {
 /** Resolve when a dialog has closed. */
 export const whenClosed = (box) => new Promise((done) => box.addEventListener("close", done));
 
-const requiredIn = (root) => findAll(root, ":required").filter((field) => field.offsetParent);
+const requiredIn = (root) =>
+  findAll(root, ":required:not([type=file])").filter((field) => field.offsetParent);
 
 /** Bring the next step after a submit into view: a refused field, an error, or an empty field that was not there before. */
 function showNextStep(section, namesBefore) {
