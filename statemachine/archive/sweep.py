@@ -90,6 +90,7 @@ def is_needed(tables: Tables, booking: Booking) -> bool:
         or is_held(tables, booking)
         or booking.id in tables.meetings.by_booking
         or booking.id in tables.requests.open
+        or (booking.id in tables.bookings.to_reprice and booking.status in LIVE)
         or booking.id in tables.check_ins.expected
         or booking.id in tables.notifications.reminders
         or (booking.start_cell * CELL_MS > tables.now_ms and tables.bookings.series_of(booking) is not None)

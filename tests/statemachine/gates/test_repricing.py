@@ -6,7 +6,7 @@ from datetime import date
 
 import pytest
 
-from deskraft.statemachine import budget
+from deskraft.statemachine import budget, upkeep
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
 from deskraft.statemachine.accounts.groups.model import PutGroup
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
@@ -26,7 +26,7 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.inventory.model import DeleteSpace
 from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy, SpaceRules
 from deskraft.statemachine.state import restore
-from scripts.tools.model.builders import FREE_CELL, new_space
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, new_space
 from scripts.tools.small_limits import limited
 from tests.statemachine.support.meetings import weekly_meeting
 from tests.statemachine.support.worlds import LIMITS, assert_valid_and_restorable, drain, send_ok, upgraded
@@ -147,3 +147,14 @@ def test_time_zone_of_a_deleted_space_is_kept_from_rules_version_12(version, row
     send_ok(world, DeleteSpace("west", world.state.spaces.by_id["west"].revision), "root")
     assert len(world.state.past.zones.rows) == rows
     assert_valid_and_restorable(world)
+
+
+def test_archive_keeps_a_booking_until_it_is_priced(monkeypatch):
+    world = office(12)
+    book_under_a_flat_rate(world, meetings=3)
+    set_flat_rate(world, on=False)
+    monkeypatch.setattr(upkeep, "MAX_DUE_PER_ENTRY", 1)
+    world.now_ms += 30 * DAY_MS  # The cluster was down, so the timers and the sweep are due together.
+    world.batch()
+    drain(world)
+    assert world.state.passes.accounts[AccountKey("ann", "", "room_hour")].spent == 180
