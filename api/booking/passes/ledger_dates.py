@@ -33,7 +33,7 @@ class LedgerDates:
         return self.written_on(line)
 
     def written_on(self, line: LedgerLine) -> int:
-        """Return the date of the line's time in the space that was westernmost then, by whose clock plans renew."""
+        """Return the date of the line's time in the space that was westernmost then, as plans renew."""
         zones = self._zones_at(line.at_ms // CELL_MS)
         return min(datetime.fromtimestamp(line.at_ms // 1000, zone).toordinal() for zone in zones)
 

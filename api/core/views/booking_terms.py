@@ -124,7 +124,7 @@ def _will_cost(state: State, booking: Booking) -> ComingCostView | None:
 
 
 def is_not_covered(state: State, booking: Booking, passes: list[Paid]) -> bool:
-    """Return whether some of a booking's passes were drawn for a date that no plan or flat rate pays in full.
+    """Return whether a booking has drawn passes for a date that no plan or flat rate pays in full.
 
     The owner reads this, so it does not depend on a staff list's last day.
     """

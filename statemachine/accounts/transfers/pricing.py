@@ -1,6 +1,6 @@
 """Prices a handed-over booking for its receiver, and decides who pays. The preview runs the same code.
 
-What was imported as paid stays paid. If the receiver's passes cannot pay for all of the rest, these pay in turn:
+What was imported as paid stays paid. If the receiver's passes cannot pay for the rest, these pay in turn:
 
 1. A group, for what the booking had drawn ahead on the group's plan, whether or not the plan still runs.
 2. The giver, up to what the booking had cost them. Their own plan pays for no date after their last day.
@@ -24,7 +24,7 @@ from deskraft.statemachine.store.tables import Tables
 
 
 def givers_payment(tables: Tables, booking: Booking) -> Payment:
-    """Return what a booking costs its present owner, who does not pay for time that a flat rate will refund."""
+    """Return what a booking costs its present owner, without what a flat rate will refund."""
     payment = bills.payment_of(tables, booking)
     return replace(payment, paid=_prepaid(payment)) if is_waived(tables, booking) else payment
 

@@ -427,7 +427,7 @@ class BookingStore:
         self._drop_history(booking.id)
 
     def mark_for_repricing(self, booking: Booking) -> None:
-        """Mark a booking to be priced again. Its timer follows its start, and runs only while it is confirmed."""
+        """Mark a booking to be priced again. While it is confirmed, it has a timer at its start."""
         self.to_reprice[booking.id] = None
         self._changes.note(booking.user_id)
         if booking.status == "confirmed":

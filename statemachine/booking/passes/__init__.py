@@ -38,8 +38,9 @@ A plan's later months have no lots yet. A booking for such a date is paid with *
     the plan is stopped, lowered, paused   stays, and what the plan will not pay is *not covered*: month's end invoices it
     the group is deleted                   stays not covered, in an account under a `former_key`
 
-A plan that starts on a later date is a plan that has only later months. A booking never draws more than a month has left, unless
-its bill cannot be refused: after a hand-over, or at the end of a flat rate, an *overdraft* draws what the balances lack.
+A plan that starts on a later date is a plan that has only later months. A booking never draws more than a
+month has left, unless its bill cannot be refused: after a hand-over, or at the end of a flat rate, an
+*overdraft* draws what the balances lack.
 
 Time
 ----

@@ -1,8 +1,8 @@
 """The arithmetic of advances: passes that bookings have drawn from a plan's month before that month began.
 
 An account lists its advances by booked date, so they count against whichever plan runs on that date. A month pays for its
-advances when it begins (`Transaction.begin_month`). An advance that no month has paid or will pay is *not covered*
-(`debts.py`).
+advances when it begins (`Transaction.begin_month`). An advance that no month has paid or will pay
+is *not covered* (`debts.py`).
 """
 
 from __future__ import annotations

@@ -19,8 +19,8 @@ from deskraft.statemachine.store.tables import Tables
 class Debts(NamedTuple):
     """An account's advances by date.
 
-    `drawn_ahead` is what the plan will pay as it renews, or what a flat rate or a last day will refund. Once a
-    leaver is blocked, their later desks are in neither field, as they are in no report.
+    `drawn_ahead` is what the plan will pay as it renews, or what a flat rate or a last day will refund.
+    Once a leaver is blocked, their later desks are in neither field, as they are in no report.
     """
 
     drawn_ahead: Counter[int]
@@ -54,7 +54,7 @@ def _split(tables: Tables, account: PassAccount, advanced: Counter[int]) -> Debt
 
 
 def _promised(tables: Tables, account: PassAccount, advanced: Counter[int]) -> Counter[int]:
-    """Return what the plan will pay until its holder's last day. Each month pays for its earliest dates first."""
+    """Return what the plan will pay until its holder's last day, each month's earliest dates first."""
     promised: Counter[int] = Counter()
     plan = advances.running_plan(tables, account)
     if plan is None:
@@ -80,7 +80,7 @@ def _will_be_freed(tables: Tables, key: AccountKey, day: int) -> bool:
 
 
 def _waived(tables: Tables, account: PassAccount) -> Counter[int]:
-    """Return, by date, what bookings have drawn on the account that a flat rate will refund at their start."""
+    """Return, by date, what bookings have drawn on the account that a flat rate will refund."""
     passes, user_id = tables.passes, account.key.user_id
     candidates = passes.payments_of.get(user_id, {}) if user_id else passes.payments
     verdicts: dict[tuple[str, str, str], bool] = {}

@@ -94,7 +94,7 @@ class PastOpening(Record, frozen=True):
 
 
 class PastZone(Record, frozen=True):
-    """The time zone that a space had from `since_cell` on, before it was first booked, or until it was deleted."""
+    """A time zone that a space had from `since_cell` on, while it had never been booked."""
 
     number: int
     space_id: str

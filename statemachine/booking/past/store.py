@@ -95,7 +95,7 @@ class Log(Generic[Row]):
         return self._by_subject.get(subject, ())
 
     def oldest_after_eviction(self, subject: Hashable) -> list[Row]:
-        """Return the oldest row of the subject and of the whole log, each if its limit may have evicted older ones."""
+        """Return the oldest row of the subject if its rows are at their limit, and of the log if it is."""
         rows = self.of(subject)
         oldest = [rows[0]] if len(rows) >= MAX_PAST_ROWS_EACH else []
         if len(self.rows) >= self._most:

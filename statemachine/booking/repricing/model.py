@@ -9,7 +9,7 @@ from deskraft.statemachine.record import Record
 class FlatRateReview(Record, frozen=True):
     """A change at `changed_ms` that replaced a user's `terms`, or a space's `pricing`.
 
-    A review with neither id is that of the upgrade, and compares each booking with the stored earlier settings.
+    A review with neither id is that of the upgrade, and reads the stored earlier settings.
     `unchecked` is how many bookings, counted from the oldest, the review has yet to examine at `due_ms`.
     """
 

@@ -105,7 +105,7 @@ def _has_changed(tables: Tables, review: FlatRateReview, booking: Booking) -> bo
     elif is_flat and booking.id in tables.passes.payments:
         return True  # The flat rate may be older than the stored settings.
     else:
-        # Settings are stored by the cell, so a change in the booking's own cell may have come before or after it.
+        # Settings are stored by the cell, so a change in the booking's cell may precede or follow it.
         cell = booking.created_at_ms // CELL_MS
         earlier = [flat_rates.settings_at(tables, user_id, space_id, at) for at in (cell - 1, cell)]
     tables.meter.charge(ROW_WORK)

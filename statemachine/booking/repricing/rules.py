@@ -18,7 +18,7 @@ from deskraft.statemachine.store.timers import PRICE_DUE
 
 
 def coming_bill(tables: Tables, booking: Booking) -> Payment | None:
-    """Return the payment with the dues that the booking gets at its start, or None if they stay as they are."""
+    """Return the payment with the dues that the booking gets at its start, or None if they stay."""
     if booking.id not in tables.bookings.to_reprice or booking.user_id in NOBODY:
         return None
     payment = bills.payment_of(tables, booking)

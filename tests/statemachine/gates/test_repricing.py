@@ -1,4 +1,4 @@
-"""Tests of the rules of version 12 that bill each hour once: new prices, and what Month's end is read from."""
+"""Tests of the rules of version 12 that bill each hour once: new prices, and the ledger's records."""
 
 from __future__ import annotations
 

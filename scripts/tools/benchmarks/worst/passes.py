@@ -202,7 +202,7 @@ def _cancel_paid_series(office: Office) -> Command:
     return CancelSeries("paid", "", "")
 
 
-def _drawn_series(office: Office) -> Command:
+def _drawn_series(office: Office) -> BookSeries:
     series = _paid_series(office, by_hour=True)
     for group_id in office.state.accounts.groups_of(REGULAR):
         _give_drawn_plan(office, AccountKey("", group_id, "desk_hour"), 30 * 60, 2 * office.now_ms)
