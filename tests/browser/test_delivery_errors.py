@@ -48,7 +48,7 @@ async def test_events_that_wait_for_an_unavailable_receiver_are_counted_and_foll
     await open_admin_view(page, "webhooks")
     card = page.locator(f"[data-sink='{hook['id']}']")
     await expect(card).to_contain_text("waiting: 3")
-    await expect(card).to_contain_text("tried again by itself")
+    await expect(card).to_contain_text("retried automatically")
     await expect(page.get_by_role("button", name="Remove")).to_have_count(1)  # The mail sink would return.
     await card.get_by_role("button", name="Remove").click()
     await expect(dialog(page)).to_contain_text("Pending events (3)")
