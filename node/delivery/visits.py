@@ -17,14 +17,16 @@ from deskraft.statemachine.state import State
 
 
 def left_cell_of(state: State, booking: Booking) -> int:
-    """Return the cell at which the visit ended if the booking's person has left, and otherwise 0."""
-    steps = state.bookings.history_of(booking) if booking.status == "cancelled" else ()
-    return next((step.left_cell for step in steps if step.left_cell and step.revision == booking.revision), 0)
+    """Return the cell at which a cancelled booking's visit ended if its person has left, and otherwise 0."""
+    for step in state.bookings.history_of(booking):
+        if step.left_cell and step.revision == booking.revision:
+            return step.left_cell
+    return 0
 
 
 def as_visit(state: State, booking: Booking) -> Booking:
     """Return the booking as confirmed and shortened if its person has left, and otherwise the booking itself."""
-    if left_cell := left_cell_of(state, booking):
+    if booking.status == "cancelled" and (left_cell := left_cell_of(state, booking)):
         return replace(booking, status="confirmed", end_cell=left_cell, cancelled_at_ms=0)
     return booking
 
