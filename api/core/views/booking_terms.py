@@ -53,8 +53,9 @@ def have_unsettled_terms(state: State, bookings: Sequence[Booking]) -> bool:
 def terms_of(state: State, booking: Booking, status: str) -> Terms:
     """Return the terms of a booking with this displayed status. A completed booking has none."""
     if status not in LIVE:
-        was_charged = status != "completed" and booking.id in state.passes.payments
-        return Terms(0, _paid(state, booking)) if was_charged else NO_TERMS
+        if status == "completed" or booking.id not in state.passes.payments:
+            return NO_TERMS
+        return Terms(0, _paid(state, booking))
     if booking.id in state.bookings.to_reprice:
         return Terms(_cancel_by_ms(state, booking), _paid(state, booking), _will_cost(state, booking))
     if booking.id not in state.passes.payments and not cutoff.may_apply(state, booking):
