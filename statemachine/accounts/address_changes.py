@@ -1,4 +1,4 @@
-"""What a sign or a proof does to an account's address. `addresses.py` says what the resulting states allow."""
+"""What a sign or a proof does to an account's address. `addresses.py` says what each state allows."""
 
 from __future__ import annotations
 

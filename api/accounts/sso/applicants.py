@@ -49,7 +49,7 @@ def _may_link(state: State, claims: Claims) -> bool:
     An account in use must be a member's who has proved the address, as the provider has.
     """
     user = claimed_account(state, claims)
-    settings = user and state.notifications.settings.get(user.id)
+    settings = None if user is None else state.notifications.settings.get(user.id)
     claimed = [address.lower() for address in (claims.address, *claims.unverified_addresses)]
     if user is None or settings is None or (address := settings.address.lower()) not in claimed:
         return False
