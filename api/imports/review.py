@@ -25,11 +25,11 @@ from deskraft.api.imports.booking_warnings import NOT_CHANGED, has_other_note
 from deskraft.api.imports.bookings import plan_bookings
 from deskraft.api.imports.directory import Directory
 from deskraft.api.imports.former_places import former_versions
-from deskraft.api.imports.last_days import LastDays
-from deskraft.api.imports.paused_emails import PausedEmails
-from deskraft.api.imports.people import StaffList
-from deskraft.api.imports.person import StaffOptions
-from deskraft.api.imports.person_changes import Changes, people_command
+from deskraft.api.imports.people.last_days import LastDays
+from deskraft.api.imports.people.paused_emails import PausedEmails
+from deskraft.api.imports.people.people import StaffList
+from deskraft.api.imports.people.person import StaffOptions
+from deskraft.api.imports.people.person_changes import Changes, people_command
 from deskraft.api.imports.plans import (
     MAX_LINES_SHOWN,
     MAX_ROWS_SHOWN,

@@ -23,7 +23,7 @@ from deskraft.api.core.transport.responses import json_response
 from deskraft.api.imports.assignments import plan_assignments
 from deskraft.api.imports.bookings import plan_bookings
 from deskraft.api.imports.directory import Directory
-from deskraft.api.imports.person import StaffOptions
+from deskraft.api.imports.people.person import StaffOptions
 from deskraft.api.imports.plans import ROWS_A_TURN, Ledger, Plan, first_lines, unreadable_view
 from deskraft.api.imports.reader.errors import LineError, size_advice, too_many_rows
 from deskraft.api.imports.reader.opening import open_table

@@ -10,7 +10,7 @@ from deskraft.api.auth.scopes import is_staff_list_only
 from deskraft.api.auth.tokens import Identity
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, Name
-from deskraft.api.imports.person import StaffOptions
+from deskraft.api.imports.people.person import StaffOptions
 from deskraft.api.imports.reader.decoding import is_encoding
 from deskraft.api.imports.reader.table import Options
 from deskraft.api.imports.reader.times import Order

@@ -5,7 +5,7 @@ from array import array
 import pytest
 
 from deskraft.node.archive.columns import Batch
-from deskraft.node.partial_usage import Overlaps, Stay
+from deskraft.node.reports.partial_usage import Overlaps, Stay
 
 
 def booking(person: int, start_cell: int, cells: int) -> Batch:

@@ -8,7 +8,7 @@ from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
 from deskraft.api.core.local_time import zone_of
-from deskraft.node.space_past import periods_within
+from deskraft.node.reports.space_past import periods_within
 from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH, renewal_before
 from deskraft.statemachine.limits import MAX_CELL

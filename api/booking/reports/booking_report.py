@@ -1,4 +1,4 @@
-"""The bookings report endpoint (JSON or CSV). `node.booking_statistics` computes the figures; this module builds the rows."""
+"""The bookings report endpoint (JSON or CSV). `node.reports.booking_statistics` computes the figures; this module builds the rows."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from deskraft.api.core.routing.endpoint import SPACE, choice, day_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
 from deskraft.api.core.transport.responses import json_response
-from deskraft.node.booking_statistics import LATER, LEADS, Figures, figures_of
-from deskraft.node.space_past import space_on
+from deskraft.node.reports.booking_statistics import LATER, LEADS, Figures, figures_of
+from deskraft.node.reports.space_past import space_on
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import BookingFiguresView, BookingReportView

@@ -15,9 +15,9 @@ from operator import attrgetter
 from msgspec.structs import replace
 
 from deskraft.api.core.transport.pacing import paced
-from deskraft.node.booking_statistics import Span
 from deskraft.node.delivery.icalendar import label_of
-from deskraft.node.space_past import periods_within
+from deskraft.node.reports.booking_statistics import Span
+from deskraft.node.reports.space_past import periods_within
 from deskraft.node.time_zones import offsets_around
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.departures.dates import counted_desk

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from deskraft.api.core.transport.pacing import paced
-from deskraft.node.booking_statistics import Span
+from deskraft.node.reports.booking_statistics import Span
 from deskraft.statemachine.state import State
 
 

@@ -11,9 +11,9 @@ from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.transport.pacing import paced
 from deskraft.node.archive.columns import CONTINUES, HOUR_MS, NO_PERSON, Batch, person_key
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_statistics import Span, all_batches, confirmed_time, pasts_of
-from deskraft.node.leavers_in_reports import is_charge_held
-from deskraft.node.space_past import SpacePast
+from deskraft.node.reports.booking_statistics import Span, all_batches, confirmed_time, pasts_of
+from deskraft.node.reports.leavers_in_reports import is_charge_held
+from deskraft.node.reports.space_past import SpacePast
 from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import MAX_LEDGER_LINES

@@ -22,9 +22,9 @@ from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_statistics import Span, minutes_by_group
 from deskraft.node.delivery.icalendar import label_of
-from deskraft.node.space_past import space_on
+from deskraft.node.reports.booking_statistics import Span, minutes_by_group
+from deskraft.node.reports.space_past import space_on
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State

@@ -5,7 +5,7 @@ cancelled or released (including completed ones), the time that cancelled bookin
 
 A local day is split into wall-clock hours. An hour skipped by a clock change is empty, and a repeated hour has double length.
 *Open* cells are those within the opening hours of their time, for each seat that was then listed and in
-service. Lost time (`node.space_past`) is neither taken nor open. Other taken time counts as open, so
+service. Lost time (`node.reports.space_past`) is neither taken nor open. Other taken time counts as open, so
 utilisation never exceeds 100 %.
 
 The count periodically yields to other requests. Each seat is read atomically, but seats read later may include newer bookings.
@@ -21,9 +21,9 @@ from typing import NamedTuple
 
 from deskraft.api.core.local_time import first_instant, zone_of
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.leavers_in_reports import fixed_cells
-from deskraft.node.seat_usage import range_bits, read_usage, sliced
-from deskraft.node.space_past import SpacePast
+from deskraft.node.reports.leavers_in_reports import fixed_cells
+from deskraft.node.reports.seat_usage import range_bits, read_usage, sliced
+from deskraft.node.reports.space_past import SpacePast
 from deskraft.node.time_zones import offsets_around
 from deskraft.statemachine.booking.assignments.days import Period
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS

@@ -11,7 +11,7 @@ from deskraft.api.core.local_time import window_of
 from deskraft.api.core.views.last_days import as_known_to, reads_as_staff
 from deskraft.api.core.views.people import person_view
 from deskraft.api.core.views.serializers import outage_view
-from deskraft.node.seat_usage import range_bits, runs_of
+from deskraft.node.reports.seat_usage import range_bits, runs_of
 from deskraft.statemachine.accounts.departures.dates import counted_desk
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell

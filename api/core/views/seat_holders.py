@@ -12,7 +12,7 @@ from operator import attrgetter
 from msgspec.structs import replace
 
 from deskraft.api.core.views.assignments import Presence, without_ranges
-from deskraft.node.seat_usage import runs_of
+from deskraft.node.reports.seat_usage import runs_of
 from deskraft.statemachine.booking.approval.held_places import approved_booking, held_besides, place_of
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.state import State

@@ -14,7 +14,7 @@ from typing import TypeVar
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.imports.jobs import parsing, worker
-from deskraft.api.imports.person import StaffOptions
+from deskraft.api.imports.people.person import StaffOptions
 from deskraft.api.imports.plans import ROWS_A_TURN, SKIPPED, first_lines, unreadable_view
 from deskraft.api.imports.review import Entry, Review, fits_one_entry
 from deskraft.api.imports.schemas import ImportJobBody, options_of

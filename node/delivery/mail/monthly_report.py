@@ -14,10 +14,17 @@ from babel.dates import format_date
 from babel.units import format_unit
 
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.booking_statistics import Figures, Span, all_batches, confirmed_time, figures_of, pasts_of
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail.content import Fact, MailContent
 from deskraft.node.delivery.mail.wording import WORDS
+from deskraft.node.reports.booking_statistics import (
+    Figures,
+    Span,
+    all_batches,
+    confirmed_time,
+    figures_of,
+    pasts_of,
+)
 from deskraft.node.time_zones import zone_of
 from deskraft.statemachine.booking.policies import is_staff
 from deskraft.statemachine.record import CELL_SECONDS

@@ -7,8 +7,8 @@ from functools import partial
 import pytest
 from msgspec.structs import replace
 
-from deskraft.api.imports import held_rows, matching, people, person_changes
-from deskraft.api.imports.last_days import LastDays
+from deskraft.api.imports.people import held_rows, matching, people, person_changes
+from deskraft.api.imports.people.last_days import LastDays
 from deskraft.api.imports.reader import columns, opening
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts import addresses
@@ -79,8 +79,8 @@ async def test_year_of_nightly_lists_takes_nothing_from_those_who_stay(node):
 @pytest.mark.parametrize(
     ("target", "planted", "complaint"),
     [
-        ("api.imports.last_days._is_only_missing", lambda *_: False, "lost a booking"),
-        ("api.imports.last_days.LastDays.of_missing", LastDays.ending, "lost a booking"),
+        ("api.imports.people.last_days._is_only_missing", lambda *_: False, "lost a booking"),
+        ("api.imports.people.last_days.LastDays.of_missing", LastDays.ending, "lost a booking"),
         ("statemachine.gates.LISTED_DAY_BLOCKS_LATER", 99, "before the morning's list"),
         ("statemachine.gates.LEAVER_REGAINS_STAFF_ROLE", 99, "lost the staff role"),
     ],
@@ -100,7 +100,7 @@ def replaced_address_stays_trusted(patch):
 
 
 def address_is_never_taken(patch):
-    patch.setattr("deskraft.api.imports.person_changes.Changes._is_taken_from", lambda *_: False)
+    patch.setattr("deskraft.api.imports.people.person_changes.Changes._is_taken_from", lambda *_: False)
 
 
 def other_employee_id_is_no_contradiction(patch):

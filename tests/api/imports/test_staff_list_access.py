@@ -10,7 +10,7 @@ import asyncio
 import pytest
 from msgspec.structs import replace
 
-from deskraft.api.imports.identity import digest_of
+from deskraft.api.imports.people.identity import digest_of
 from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.imports import table_reading
 from deskraft.client.errors import Refused

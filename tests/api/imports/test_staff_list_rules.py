@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from deskraft.api.imports import people, person_changes, review
+from deskraft.api.imports import review
+from deskraft.api.imports.people import people, person_changes
 from deskraft.api.imports.plans import ROWS_A_TURN
 from deskraft.statemachine.limits import MAX_IMPORTED_UPDATES
 from tests.api.conftest import expect_problem

@@ -12,7 +12,7 @@ from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.core.transport.content import Content, JoinedContent, ResponseCache
 from deskraft.api.spaces.spaces import availability, user_limits
 from deskraft.api.spaces.spaces.availability import BLOCK_SEATS, DayPage, DayPages
-from deskraft.node import seat_usage
+from deskraft.node.reports import seat_usage
 from tests.api.conftest import Node
 from tests.api.support.accounts import show_to
 from tests.api.support.cluster import services_of

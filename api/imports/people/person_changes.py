@@ -14,10 +14,10 @@ from msgspec.structs import replace
 
 from deskraft.api.core.local_time import optional_date
 from deskraft.api.core.views.pass_warnings import regrouping_warnings
-from deskraft.api.imports.account_index import AccountIndex
-from deskraft.api.imports.identity import id_key
-from deskraft.api.imports.last_days import LastDays
-from deskraft.api.imports.person import WARNINGS, Person, StaffOptions, preview_values, warn
+from deskraft.api.imports.people.account_index import AccountIndex
+from deskraft.api.imports.people.identity import id_key
+from deskraft.api.imports.people.last_days import LastDays
+from deskraft.api.imports.people.person import WARNINGS, Person, StaffOptions, preview_values, warn
 from deskraft.api.imports.plans import ROWS_A_TURN, Ledger, Plan
 from deskraft.api.imports.reader.table import Row, Table
 from deskraft.statemachine import gates

@@ -11,8 +11,8 @@ from anyascii import anyascii
 
 from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.imports.held_rows import is_unmatched
-from deskraft.api.imports.identity import Identity, id_digest_in, id_key
+from deskraft.api.imports.people.held_rows import is_unmatched
+from deskraft.api.imports.people.identity import Identity, id_digest_in, id_key
 from deskraft.statemachine.accounts.store import name_key
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_blocked

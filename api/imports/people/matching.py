@@ -20,10 +20,10 @@ from anyascii import anyascii
 
 from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.imports.account_index import AccountIndex
-from deskraft.api.imports.identity import Identity, id_key
-from deskraft.api.imports.new_logins import proposed_logins
-from deskraft.api.imports.person import StaffOptions
+from deskraft.api.imports.people.account_index import AccountIndex
+from deskraft.api.imports.people.identity import Identity, id_key
+from deskraft.api.imports.people.new_logins import proposed_logins
+from deskraft.api.imports.people.person import StaffOptions
 from deskraft.api.imports.reader.errors import LineError, shortened
 from deskraft.api.imports.reader.table import Row
 from deskraft.statemachine.accounts.addresses import has_joined, is_released, owner_of, takers_of

@@ -12,8 +12,8 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.imports.identity import Identity, digest_of, person_digest_in
-from deskraft.api.imports.person import Person, StaffOptions, preview_values
+from deskraft.api.imports.people.identity import Identity, digest_of, person_digest_in
+from deskraft.api.imports.people.person import Person, StaffOptions, preview_values
 from deskraft.api.imports.plans import Ledger
 from deskraft.api.imports.reader.table import Row, Table
 from deskraft.api.imports.reader.vocabulary import is_out

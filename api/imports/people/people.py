@@ -23,10 +23,10 @@ from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.api.imports.account_index import AccountIndex
-from deskraft.api.imports.bare_returners import BareReturners
-from deskraft.api.imports.held_rows import Holding, concerns_whole_file
-from deskraft.api.imports.identity import (
+from deskraft.api.imports.people.account_index import AccountIndex
+from deskraft.api.imports.people.bare_returners import BareReturners
+from deskraft.api.imports.people.held_rows import Holding, concerns_whole_file
+from deskraft.api.imports.people.identity import (
     Identity,
     addresses_in,
     chosen_address,
@@ -36,12 +36,12 @@ from deskraft.api.imports.identity import (
     id_key,
     identity_of,
 )
-from deskraft.api.imports.last_days import overruled_day
-from deskraft.api.imports.leavers import Standing, outsider_kind, standing_of
-from deskraft.api.imports.matching import Match, Matcher
-from deskraft.api.imports.new_logins import NewLogins
-from deskraft.api.imports.person import Person, StaffOptions, preview_values, warn
-from deskraft.api.imports.person_groups import Groups
+from deskraft.api.imports.people.last_days import overruled_day
+from deskraft.api.imports.people.leavers import Standing, outsider_kind, standing_of
+from deskraft.api.imports.people.matching import Match, Matcher
+from deskraft.api.imports.people.new_logins import NewLogins
+from deskraft.api.imports.people.person import Person, StaffOptions, preview_values, warn
+from deskraft.api.imports.people.person_groups import Groups
 from deskraft.api.imports.plans import ROWS_A_TURN, Ledger
 from deskraft.api.imports.reader.errors import LineError
 from deskraft.api.imports.reader.table import STRUCK_OUT, Row

@@ -8,7 +8,7 @@
 - Bookings cancelled unused are counted separately, and so are no-shows (bookings released for lack of a check-in).
 - Bookings that staff has not approved are not counted.
 - A booking counts only outside lost time, and with the kind and zone that its seat then had
-  (`node.space_past`).
+  (`node.reports.space_past`).
 - Reports use the current groups and group members, also for past bookings.
 - A user counts once in each row; a guest counts once for each booking.
 - An anonymised booking (retention period over, account or guest erased) keeps its count and hours but has no person, so its row
@@ -37,10 +37,10 @@ from zoneinfo import ZoneInfo
 
 from deskraft.node.archive.columns import BATCH_ROWS, CONTINUES, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
-from deskraft.node.leavers_in_reports import counted_booking
-from deskraft.node.partial_usage import Overlaps, Stay, cut_at, midnights
-from deskraft.node.seat_usage import read_usage, runs_of, sliced
-from deskraft.node.space_past import SpacePast
+from deskraft.node.reports.leavers_in_reports import counted_booking
+from deskraft.node.reports.partial_usage import Overlaps, Stay, cut_at, midnights
+from deskraft.node.reports.seat_usage import read_usage, runs_of, sliced
+from deskraft.node.reports.space_past import SpacePast
 from deskraft.node.time_zones import offsets_around, zone_of
 from deskraft.statemachine.accounts.departures.dates import counted_desk
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.api.imports.person import Person
+from deskraft.api.imports.people.person import Person
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.departures import dates, desks
 from deskraft.statemachine.accounts.departures.model import Departure, Leaving

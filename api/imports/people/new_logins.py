@@ -10,8 +10,8 @@ from anyascii import anyascii
 
 from deskraft.api.auth.login_names import MAX_CHARACTERS, MIN_CHARACTERS, canonical_login, login_key_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.imports.identity import Identity, filled, id_key
-from deskraft.api.imports.person import Person
+from deskraft.api.imports.people.identity import Identity, filled, id_key
+from deskraft.api.imports.people.person import Person
 from deskraft.api.imports.plans import Ledger
 from deskraft.api.imports.reader.table import Row
 from deskraft.statemachine.state import State

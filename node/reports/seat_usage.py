@@ -9,7 +9,7 @@ from typing import NamedTuple, TypeVar
 
 from deskraft.node.archive.columns import used_key
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.leavers_in_reports import live_bookings_of_leavers
+from deskraft.node.reports.leavers_in_reports import live_bookings_of_leavers
 from deskraft.statemachine.accounts.departures.dates import is_held
 from deskraft.statemachine.booking.approval.held_places import approved_place
 from deskraft.statemachine.booking.bookings.model import Booking

@@ -5,8 +5,8 @@ from __future__ import annotations
 from itertools import islice
 from zlib import crc32
 
-from deskraft.api.imports.identity import Identity
-from deskraft.api.imports.person import StaffOptions
+from deskraft.api.imports.people.identity import Identity
+from deskraft.api.imports.people.person import StaffOptions
 from deskraft.api.imports.reader.errors import LineError, shortened
 from deskraft.api.imports.reader.table import Row
 from deskraft.statemachine.accounts.users.model import User

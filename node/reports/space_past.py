@@ -19,7 +19,7 @@ from typing import NamedTuple, TypeVar
 from msgspec.structs import replace
 
 from deskraft.node.archive.columns import CONTINUES, Batch
-from deskraft.node.seat_usage import range_bits, runs_of, sliced
+from deskraft.node.reports.seat_usage import range_bits, runs_of, sliced
 from deskraft.node.time_zones import offsets_around, zone_of
 from deskraft.statemachine.booking.assignments.days import day_at
 from deskraft.statemachine.booking.past.model import Opening, SeatState

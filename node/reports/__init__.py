@@ -1,0 +1,1 @@
+"""The arithmetic of the reports: occupancy, booked time, and the settings that a space had in the past."""
