@@ -63,6 +63,7 @@ REQUIRED_QUERIES = {
     "/api/v1/spaces/{space_id}/cost": "?seat_id=A1&starts_at=2026-12-01T07:00:00Z",
     "/api/v1/suggestions": "?date=2026-12-01&time=10:00",
     "/api/v1/rooms": "?date=2026-12-01&time=10:00",
+    "/api/v1/outcome": "?key=again",
     "/api/v1/admin/reports/occupancy": "?space_id=hq&from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/reports/bookings": "?from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/reports/people": "?from=2026-12-01&to=2026-12-01",
