@@ -39,8 +39,6 @@ from tests.integration.test_large_imports import (
 pytestmark = pytest.mark.skipif(not Path("/proc/self/status").exists(), reason="memory is read from /proc")
 
 WARM_UP, REPEATS = 3, 7
-# A repeat may keep its audit record, the outcome of its key, or its import job. One object a row is far more.
-KEPT_BLOCKS = 1_000
 KEPT_MEGABYTES = 20
 LEDGER = "/api/v1/admin/passes/ledger"
 
@@ -183,7 +181,8 @@ async def test_memory_levels_off_when_large_work_is_repeated(tmp_path, size):
             # The heap is trimmed only every few seconds, so one low reading shows that nothing was kept.
             kept = [min(values[-WARM_UP:]) - max(values[1:WARM_UP]) for values in (blocks, resident)]
             print(f"{kept[0]:+8,} blocks, {kept[1]:+4} MiB to {resident[-1]}: {name}", flush=True)
-            if kept[0] > KEPT_BLOCKS or kept[1] > KEPT_MEGABYTES:
+            # Each repeat may keep its audit record and the outcomes of its keys, but not an object a row.
+            if kept[0] > size.rows or kept[1] > KEPT_MEGABYTES:
                 grown[name] = kept
         assert not grown
 

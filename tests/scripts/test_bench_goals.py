@@ -22,7 +22,7 @@ from scripts.tools.benchmarks import over_http, paired
 from scripts.tools.benchmarks.goals import published, recorded, table
 from scripts.tools.benchmarks.goals.streams import Tracker
 from scripts.tools.benchmarks.load import Load, Request, Tally
-from scripts.tools.benchmarks.office import heavy, pages, scaling
+from scripts.tools.benchmarks.office import heavy, pages, plain, scaling
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
 from scripts.tools.benchmarks.processes import Nodes
 from scripts.tools.benchmarks.report import Machine, Report, targets_of
@@ -81,6 +81,25 @@ async def test_clusters_are_loaded_at_once_for_cpu_time_and_in_turn_for_rates(
     measured = await paired.in_turns("book", systems, 2, 1.0, [])
     assert [(series.per_second, series.cpu_ms) for series in measured] == [([1_000] * 2, [1] * 2)] * 3
     assert [series.side_by_side_cpu_ms for series in measured] == [[2, 2], [2, 2], []]
+
+
+async def test_offices_of_one_size_are_loaded_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    running = []
+
+    async def one_round(_system, seats, _seconds):
+        running.append(seats)
+        await asyncio.sleep(0)
+        load = sum(running)
+        await asyncio.sleep(0)
+        running.remove(seats)
+        return {"cpu": load}
+
+    monkeypatch.setattr(plain, "one_round", one_round)
+    monkeypatch.setattr(paired, "renew", AsyncMock())
+    systems = [paired.System(name, Mock(), Mock()) for name in (OURS, "HEAD")]
+    offices = [(system, seats, seats) for system in systems for seats in table.OFFICE_SEATS]
+    cpu_ms = await plain._cpu_side_by_side(offices, SimpleNamespace(rounds=2, seconds=1))
+    assert cpu_ms == {(system.name, seats): [2 * seats] * 2 for system, seats, _ in offices}
 
 
 def test_latency_is_judged_only_at_a_fixed_rate() -> None:
