@@ -146,6 +146,9 @@ def test_request_of_a_follower_confirms_no_other_read(other_read: str) -> None:
         step(table.now)
     reads.tick(table.now + 2 * OVERLAP_SECONDS)
     assert not reads.is_backed_up
+    if other_read != "earlier round":
+        for peer_id in ("n4", "n5"):
+            leader.receive(peer_id, m.ReadProof(term, reads.rounds - 1))
     leader.receive("n3", m.ReadProof(term, reads.rounds))
     assert not indexes
     leader.receive("n4", m.ReadProof(term, reads.rounds))
