@@ -117,3 +117,13 @@ async def test_whole_account_keeps_only_the_flat_rate_of_its_group(office, is_of
     await office.book(2)
     assert await hand_over(office, meetings_only=False) == costs
     assert await billed(office, 0, 9, "day") == ({} if is_of_group else {"bob": (1, 1)})
+
+
+async def test_meeting_that_returns_to_its_payer_is_refunded_by_their_new_flat_rate(office):
+    await office.grant(5, unit=UNIT)
+    await office.book(3, seat=ROOM, slots=3)
+    assert await hand_over(office) == [(0, 3, 0)]
+    await set_flat_rate(office, office.alice_id)
+    await office.post(f"{USERS}/{office.bob_id}/transfer", {"to": "alice", "meetings_only": True})
+    await office.go_to(3, 11)
+    assert await billed(office, 3, 3, UNIT) == {}
