@@ -25,7 +25,7 @@ from deskraft.statemachine.limits import MAX_LEDGER_LINES
 from scripts.tools.benchmarks.history import chain
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, patched, running_cluster
 from scripts.tools.cluster.raw import Raw
-from tests.integration.test_large_imports import (
+from tests.integration.support.large_work import (
     OFFICES,
     bookings,
     day,
