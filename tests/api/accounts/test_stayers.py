@@ -10,6 +10,7 @@ import pytest
 
 from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.mail.staff_lists import administrator_demoted
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from tests.api.conftest import expect_problem
 from tests.api.support.imports import assert_valid_state, import_table
 from tests.api.support.leavers import OTHERS, open_office
@@ -197,6 +198,38 @@ async def test_unblocking_gives_back_the_staff_role(office, by_list, days, staff
     await office.act("staff", {"staff_of": ["hq"]})
     await (office.send_list(leaves=0) if by_list else office.set_last_day(0))
     await office.go_to(days, 7)
+    await office.act("unblock")
+    assert (await office.profile())["staff_of"] == staff_of
+
+
+@pytest.mark.parametrize(
+    ("meanwhile", "staff_of"),
+    [
+        ("", ["berlin", "hq"]),
+        ("dismissed", []),
+        ("blocked", []),
+        ("retired", ["hq"]),
+        ("evicted", []),
+        ("freed", []),
+    ],
+)
+async def test_upgrade_finds_the_role_of_somebody_within_the_seven_days(office, meanwhile, staff_of):
+    office.state.version = 11
+    await office.act("staff", {"staff_of": ["york"]})
+    await office.act("staff", {"staff_of": ["berlin", "hq"]})
+    if meanwhile == "evicted":
+        del office.state.audit._records[office.state.audit.count]
+    await office.set_last_day(0)
+    if meanwhile == "dismissed":
+        await office.act("staff", {"staff_of": []})
+    if meanwhile == "blocked":
+        await office.act("block")
+    await office.go_to(9 if meanwhile == "freed" else 2, 7)
+    for retired in (True, False) if meanwhile == "retired" else ():
+        assert (await office.node.patch("/api/v1/admin/spaces/berlin", {"retired": retired}, office.admin)).ok
+    terms = {"scope": "", "key": None, "fingerprint": b"", "session_id": "", "timeout_seconds": 1.0}
+    assert (await office.node.replica.execute(RaiseVersion(12), **terms)).ok
+    assert (await office.profile())["staff_of"] == []
     await office.act("unblock")
     assert (await office.profile())["staff_of"] == staff_of
 
