@@ -57,7 +57,7 @@ def set_last_day(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("past")
     _move(tables, context, actor_id, user.id, command.last_day, by_list=False)
     if tables.version >= gates.LIST_KEEPS_LAST_DAYS:
-        _note_overruled_day(tables, context, user.id, command.last_day)
+        _note_overruled_day(tables, context, user.id, command.last_day, before)
     return Outcome("ok", context.index, position)
 
 
@@ -68,13 +68,22 @@ def _can_adopt(tables: Tables, context: ApplyContext, departure: Departure | Non
     return departure.by_list and departure.last_day >= dates.today(tables, context)
 
 
-def _note_overruled_day(tables: Tables, context: ApplyContext, user_id: str, last_day: int) -> None:
-    """Record whether an administrator's new last day, or 0, prolongs the membership beyond the list's date."""
+def _note_overruled_day(
+    tables: Tables, context: ApplyContext, user_id: str, last_day: int, before: Departure | None
+) -> None:
+    """Record whether an administrator's new last day, or 0, prolongs the membership beyond the list's date.
+
+    Clearing an earlier date says nothing about the list's, which it has hidden. The next list sets that again.
+    """
     status = tables.accounts.statuses.get(user_id)
-    if status is not None and (listing := status.listing) is not None:
-        listed_day = listing.last_day or listing.overruled_day
-        overruled_day = 0 if 0 < last_day <= listed_day else listed_day
-        users.put_listing(tables, context, user_id, replace(listing, overruled_day=overruled_day))
+    if status is None or (listing := status.listing) is None:
+        return
+    listed_day = listing.last_day or listing.overruled_day
+    if not last_day and before is not None and before.last_day < listed_day:
+        listing = replace(listing, last_day=0, overruled_day=0)
+    else:
+        listing = replace(listing, overruled_day=0 if 0 < last_day <= listed_day else listed_day)
+    users.put_listing(tables, context, user_id, listing)
 
 
 def is_last_day_valid(last_day: int) -> bool:

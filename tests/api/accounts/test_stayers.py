@@ -126,6 +126,23 @@ async def test_other_news_ends_a_prolonged_membership_until_it_is_corrected(offi
     assert await standing(office) == (False, office.day(90))
 
 
+@pytest.mark.parametrize("is_listed_first", [False, True])
+@pytest.mark.parametrize(("own_day", "last_day"), [(2, 5), (5, None), (9, None)])
+async def test_clearing_an_earlier_date_does_not_overrule_the_lists(
+    office, is_listed_first, own_day, last_day
+):
+    if is_listed_first:
+        await office.send_list(leaves=5)
+    await office.set_last_day(own_day)
+    await office.send_list(leaves=5)
+    await office.set_last_day(None)
+    await office.send_list(leaves=5)
+    assert await standing(office) == (False, last_day and office.day(last_day))
+    await office.go_to(7, 7)
+    await office.send_list("", 5)
+    assert await standing(office) == (bool(last_day), last_day and office.day(last_day))
+
+
 async def test_lists_date_ends_a_membership_that_an_administrator_only_shortened(office):
     await office.send_list(leaves=5)
     await office.set_last_day(1)
