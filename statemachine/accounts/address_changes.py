@@ -217,9 +217,8 @@ def confirm(tables: Tables, context: ApplyContext, settings: Notifications) -> N
     if tables.version >= gates.ONE_ACCOUNT_PER_ADDRESS:
         take_over(tables, context, settings.user_id, settings.address)
     if settings.pause:
-        settings = replace(
-            settings, pause=None, mailed_since=""
-        )  # The events of the pause are not mailed late.
+        # The events of the pause are not mailed late.
+        settings = replace(settings, pause=None, mailed_since="")
     settings = replace(
         settings,
         confirmed=True,

@@ -26,6 +26,8 @@ ITEM = {
     "visitors": [],
     "no_show_from": None,
     "passes_paid": False,
+    "began_at": None,
+    "left_at": None,
 }
 
 

@@ -241,7 +241,7 @@ NOT_SHARED = {
         recurrence.MAX_DISTANCE
         sink_scheduler.MAX_ATTEMPTS smtp_oauth.MAX_RESPONSE_BYTES webhook.MAX_BODY_BYTES proposals.MAX_COMMAND_BYTES
         proposals.MAX_BATCH_COMMANDS proposals.MAX_BATCH_BYTES client_credentials.MAX_FORM_BYTES passkeys.MAX_CREDENTIAL_BYTES
-        hub.MAX_BATCH_EVENTS
+        hub.MAX_BATCH_EVENTS xlsx.MAX_ROWS_IN_MEMORY
         routes.MAX_LOGIN_ATTEMPTS relying_party.MAX_ANSWER_BYTES handlers.MAX_RESOLUTIONS password_strength.MAX_BYTES
         password_strength.MAX_KNOWN_WORDS password_strength.MAX_STAND_INS history.MAX_SEARCHES short_routes.MAX_SEATS_SEARCHED
         people_search.MAX_MATCHES contacts.MAX_RECENT_MEETINGS person_lookup.MAX_NAMESAKES admin.MAX_SORTED_USERS

@@ -55,7 +55,7 @@ async def test_register_login_and_get_own_profile(node: Node) -> None:
     assert {"access_token", "token_type", "expires_in", "refresh_token", "device_token"} == set(tokens)
     assert (tokens["token_type"], tokens["expires_in"]) == ("Bearer", 900)
     answer = await node.get(ME, tokens["access_token"])
-    assert (200, user | {"staff_of": [], "groups": [], "emails_paused": None}) == (
+    assert (200, user | {"staff_of": [], "groups": [], "emails_paused": None, "last_day": None}) == (
         answer.status,
         await answer.json(),
     )

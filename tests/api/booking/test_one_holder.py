@@ -101,10 +101,10 @@ async def test_kept_booking_goes_before_a_fixed_desk(office, approval_minutes, s
     assert [item[1:3] for item in await front_desk(office, 1)] == [(8, 10), (10, 12), (12, 22)]
 
 
-async def test_holders_calendar_cancels_a_day_that_a_kept_booking_fills(office):
+async def test_holders_calendar_omits_a_day_that_a_kept_booking_fills(office):
     await office.book(1, 8, slots=14)
     await assign_to_bob(office)
-    assert await calendar(office, office.bob) == [("A1", 8, 22, "CANCELLED")]
+    assert await calendar(office, office.bob) == []
 
 
 async def test_front_desk_shows_an_early_member_as_present_in_the_adjoining_booking(office):

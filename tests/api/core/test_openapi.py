@@ -32,7 +32,6 @@ def operation(call: Endpoint) -> dict[str, Any]:
 
 # These (path, parameter) pairs have no length check, for backward compatibility: an overlong value is accepted and matches nothing.
 LENIENT = {
-    ("/api/v1/bookings", "user_id"),
     ("/api/v1/events", "last_event_id"),
     ("/api/v1/spaces/{space_id}/picture", "revision"),
 }

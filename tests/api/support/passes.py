@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 from tests.api.conftest import Node, expect_problem
 from tests.api.support.accounts import id_of
-from tests.api.support.paths import BOOKINGS, GROUPS, HQ, PASSES, WEEK
+from tests.api.support.paths import BOOKINGS, GROUPS, HQ, PASSES, USERS, WEEK
 from tests.api.support.responses import expect_ok
 
 ROOM = "B1"
@@ -62,6 +62,10 @@ class PassOffice:
 
     async def refused(self, path: str, body: Any, token: str = "") -> Any:
         return await expect_problem(await self.node.post(path, body, token or self.alice), 409, "no-pass")
+
+    async def delete_alice(self) -> None:
+        """Delete her account as an administrator, because a member who may be invoiced cannot."""
+        assert (await self.node.delete(f"{USERS}/{self.alice_id}", self.admin)).status == 204
 
     async def totals(self, *names: str) -> list[float]:
         balances = (await self.get("/api/v1/me/passes"))["balances"]

@@ -23,9 +23,8 @@ from scripts.tools.benchmarks.office.workload import STEADY_PER_SECOND, Administ
 from scripts.tools.benchmarks.people import USERS
 
 Round = dict[str, float]  # The metrics of one round: "rate", "cpu", and the p99 of each call.
-CpuTimes = dict[
-    tuple[str, int], list[float]
-]  # By system and seats: a request's CPU time in each round, in ms.
+# By system and seats: a request's CPU time in each round, in ms.
+CpuTimes = dict[tuple[str, int], list[float]]
 
 
 async def one_round(system: paired.System, script: Office, seconds: float) -> Round:

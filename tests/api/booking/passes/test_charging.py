@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.booking.passes import store
 from tests.api.conftest import expect_problem
-from tests.api.support.accounts import create_clerk, erase_account
+from tests.api.support.accounts import create_clerk
 from tests.api.support.passes import DAY_MINUTES, ROOM, PassOffice, change_space, close_day, sell_room_hours
 from tests.api.support.paths import BOOKINGS, HQ, PASSES
 
@@ -457,7 +457,7 @@ async def test_pass_ledger_records_date_of_every_charge_and_survives_user_erasur
     for booking in await office.book(1), await office.book(1, 10, ROOM, slots=2):
         await office.post(booking + "/move", {"starts_at": office.place(2)["starts_at"]}, office.alice)
     await office.go_to(3, 9)
-    assert (await erase_account(office.node, office.alice)).status == 204
+    await office.delete_alice()
     text = await (await office.node.get(PASSES + "/ledger?format=csv", office.admin)).text()
     rows = [
         (row["kind"], row["amount"], row["date"], row["cause"]) for row in csv.DictReader(text.splitlines())

@@ -234,7 +234,7 @@ async def test_erasure_refunds_group_passes_and_removes_user_from_ledger(office:
     await office.grant(1, group_id="team")
     await office.book(2), await office.book(3)
     assert len((await office.get("/api/v1/me/export"))["passes"]["ledger"]) == 3
-    assert (await erase_account(office.node, office.alice)).status == 204
+    await office.delete_alice()
     passes = office.node.replica.state.passes
     assert office.alice_id not in repr([passes.accounts, passes.payments, passes.ledger, passes.lines_of])
     assert [each["balance"] for each in (await office.get(PASSES, office.admin))["items"]] == [1]

@@ -5,7 +5,6 @@ import pytest
 from deskraft.statemachine.booking.past import store as past_store
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import encode_batch
-from tests.api.support.accounts import erase_account
 from tests.api.support.imports import assert_valid_state
 from tests.api.support.passes import change_seats, change_space, close_day
 from tests.api.support.paths import GROUPS, HQ, PASSES
@@ -107,7 +106,7 @@ async def test_groups_flat_rate_outlives_its_members_its_limits_and_the_group(of
 async def test_erased_members_flat_rate_moves_to_the_anonymous_row(office):
     await set_flat_rate(office)
     await office.go_to(10, 12)
-    await erase_account(office.node, office.alice)
+    await office.delete_alice()
     assert await fees(office, NOVEMBER) == {"": [("11-22", "11-30")]}
 
 

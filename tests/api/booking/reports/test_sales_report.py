@@ -10,7 +10,6 @@ import pytest
 from deskraft.statemachine.booking.passes import store
 from deskraft.wire.people_report import SOLD_FIELDS, SoldView
 from scripts.tools.model.builders import DAY_MS
-from tests.api.support.accounts import erase_account
 from tests.api.support.paths import PASSES
 
 REPORT = "/api/v1/admin/reports/people"
@@ -75,7 +74,7 @@ async def test_sales_count_for_their_holder_and_use_for_the_member(office):
     assert (one_space["has_sales"], [row["sales"] for row in one_space["rows"]]) == (False, [[]])
     (row,) = await table(office, f"{NOVEMBER}&space_id=hq&format=csv")
     assert (row["sales"], row["imported_room_hours"]) == ("only the report on all spaces has sales", "")
-    await erase_account(office.node, office.alice)
+    await office.delete_alice()
     assert await sold(office, NOVEMBER) == {"": alices} | others
 
 
@@ -130,7 +129,7 @@ async def test_resumed_plan_leaves_the_invoiced_month_as_it_was(office, pays_for
 async def test_erased_member_leaves_nothing_to_invoice_for_later_bookings(office):
     await office.grant(10, **PLAN, renews_on="2026-12-01")
     await office.book(10, slots=4)
-    await erase_account(office.node, office.alice)
+    await office.delete_alice()
     assert await sold(office, DECEMBER) == {}
 
 
