@@ -13,7 +13,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.imports import stored_places
 from deskraft.api.imports.directory import Directory, refuse_shared_name
-from deskraft.api.imports.former_places import is_ended_desk
+from deskraft.api.imports.former_places import EndedDesks
 from deskraft.api.imports.plans import Ledger, Plan, reason_to_skip
 from deskraft.api.imports.reader.errors import shortened
 from deskraft.api.imports.reader.table import Row
@@ -70,6 +70,7 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
     items = []
     spaces: dict[str, Space] = {}
     checked_seats: set[tuple[str, str]] = set()
+    ended_desks = EndedDesks(state, now_ms)
 
     def take(row: Row) -> None:
         row = ledger.with_full_name(row, "login")
@@ -120,7 +121,7 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
         new = NewAssignment(uuid7(now_ms), space.id, seat_id, user.id, first, last, _weekdays(row), released)
         terms = first, last, new.weekdays
         same = next((old for old in stored if (old.first_day, old.last_day, old.weekdays) == terms), None)
-        if same is None and is_ended_desk(state, row, new, now_ms):
+        if same is None and ended_desks.has(row, new):
             ledger.second_desks.listed.update(assignment.id for assignment in stored)
             if ledger.skip_changed(row):
                 return

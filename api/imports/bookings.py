@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
+from functools import partial
 from typing import get_args
 
 from deskraft.api.core.local_time import (
@@ -42,7 +43,7 @@ from deskraft.statemachine.limits import MAX_BOOKING_SLOTS, MAX_GUEST_CHARS, MAX
 from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Space, seat_name
 from deskraft.statemachine.state import State
-from deskraft.wire.tables import RowView
+from deskraft.wire.tables import CHANGED_SINCE, IMPORT_AGAIN, RowView
 
 _MIDNIGHT = Clock(timedelta())
 _DAY = timedelta(days=1)
@@ -282,7 +283,23 @@ def _timed_rows(state: State, row: Row, directory: Directory) -> list[Row]:
     days = dates or _dates_until_2359(row)
     if days is None:
         return [row]
-    return whole_days.rows_of(state, directory.space(state, row), row, *days, includes_last=dates is None)
+    space = directory.space(state, row)
+    was_booked = partial(_was_booked, state, row, directory, space)
+    return whole_days.rows_of(state, space, row, *days, was_booked, includes_last=dates is None)
+
+
+def _was_booked(
+    state: State, row: Row, directory: Directory, space: Space, start_cell: int, end_cell: int
+) -> bool:
+    """Return whether the row's person has this booking of the seat, or had one for which the row is skipped."""
+    with suppress(LineError):
+        seat_id = directory.seat_id(state, space, row, row.get("seat")) or ""
+        user, _ = owner_of(state, row, directory)
+        if stored_booking(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
+            return True
+        former = _former_booking(state, row, directory, (space.id, seat_id, start_cell, end_cell), user)
+        return former is not None and row.answer(CHANGED_SINCE) != IMPORT_AGAIN
+    return False
 
 
 def _dates_until_2359(row: Row) -> tuple[date, date] | None:
@@ -462,12 +479,21 @@ def is_skipped_as_changed(
 
     Return whether the row is skipped.
     """
+    booking = _former_booking(state, row, directory, place, user)
+    if booking is None:
+        return False
+    ledger.second_desks.listed.add(booking.id)
+    return ledger.skip_changed(row)
+
+
+def _former_booking(
+    state: State, row: Row, directory: Directory, place: Place, user: User | None
+) -> Booking | None:
     for booking in directory.former_bookings.at(place):
         # The name of a guest or of a deleted member is no longer stored.
         if _names_owner(state, row, user, booking) or (user is None and booking.user_id == ERASED):
-            ledger.second_desks.listed.add(booking.id)
-            return ledger.skip_changed(row)
-    return False
+            return booking
+    return None
 
 
 def _names_owner(state: State, row: Row, user: User | None, booking: Booking) -> bool:

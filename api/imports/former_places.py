@@ -5,14 +5,15 @@ A row that names one of them is skipped, so that importing a file again undoes n
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from functools import cached_property
 
 from msgspec.structs import replace
 
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.imports.reader.table import Row
 from deskraft.node.replica import Replica
-from deskraft.statemachine.booking.assignments.model import NewAssignment
+from deskraft.statemachine.booking.assignments.model import Assignment, NewAssignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS
@@ -71,15 +72,48 @@ def former_versions(state: State, booking: Booking) -> list[Booking]:
     ]
 
 
-def is_ended_desk(state: State, row: Row, new: NewAssignment, now_ms: int) -> bool:
-    """Return whether the row names a stored fixed desk that was ended or shortened."""
-    store = state.assignments
-    return any(
-        (desk.user_id, desk.weekdays) == (new.user_id, new.weekdays)
-        and (desk.first_day == new.first_day or not row.get("from"))
-        and (desk.last_day < new.last_day or store.is_over(desk, now_ms))
-        for desk in store.of_seat(new.space_id, new.seat_id)
-    )
+class EndedDesks:
+    """Tells the fixed desks that were ended or shortened from those that keep their first terms."""
+
+    def __init__(self, state: State, now_ms: int) -> None:
+        self._state = state
+        self._now_ms = now_ms
+
+    def has(self, row: Row, new: NewAssignment) -> bool:
+        """Return whether the row names a stored fixed desk that was ended or shortened."""
+        store = self._state.assignments
+        of_seat = store.of_seat(new.space_id, new.seat_id)
+        return any(
+            (desk.user_id, desk.weekdays) == (new.user_id, new.weekdays)
+            and (desk.first_day == new.first_day or not row.get("from"))
+            and (desk.last_day < new.last_day or store.is_over(desk, self._now_ms))
+            and self._may_be_cut_short(desk, of_seat)
+            for desk in of_seat
+        )
+
+    def _may_be_cut_short(self, desk: Assignment, of_seat: Iterable[Assignment]) -> bool:
+        """A shortened desk has no mark. Either a successor has shortened it, or the audit log has the act."""
+        shortened_ids, complete_from_ms = self._audited
+        return (
+            desk.until_cell != MAX_CELL
+            or desk.id in shortened_ids
+            or desk.since_cell * CELL_MS <= complete_from_ms
+            or any(
+                other.user_id != desk.user_id and other.first_day == desk.last_day + 1 for other in of_seat
+            )
+        )
+
+    @cached_property
+    def _audited(self) -> tuple[set[str], int]:
+        """The ids of the desks that staff have ended or shortened, and the time from which none is missing."""
+        ids, complete_from_ms, number = set(), 0, 0
+        for record in self._state.audit:
+            if record.number != number + 1:
+                complete_from_ms = record.at_ms
+            if record.what == "desk-unassigned":
+                ids.add(record.detail)
+            number = record.number
+        return ids, complete_from_ms
 
 
 def _place_of(booking: Booking) -> Place:

@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import date, timedelta
 
-from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, instant_of_cell, window_of, zone_of
+from deskraft.api.core.local_time import (
+    FIRST_YEAR,
+    LAST_YEAR,
+    instant_of_cell,
+    open_cells,
+    window_of,
+    zone_of,
+)
 from deskraft.api.core.problems import KINDS
 from deskraft.api.imports.reader.table import Row
 from deskraft.api.imports.reader.times import parse, split_range
 from deskraft.api.imports.reader.vocabulary import meaning
-from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.booking.past.recording import opening_of
+from deskraft.statemachine.record import CELL_MINUTES, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
@@ -46,11 +55,19 @@ def dates_of(row: Row) -> tuple[date, date] | None:
 
 
 def rows_of(
-    state: State, space: Space, row: Row, first: date, last: date, *, includes_last: bool
+    state: State,
+    space: Space,
+    row: Row,
+    first: date,
+    last: date,
+    was_booked: Callable[[int, int], bool],
+    *,
+    includes_last: bool,
 ) -> list[Row]:
     """Return a copy of the row for each open day, with that day's opening hours as start and end. Raises `LineError`.
 
     `includes_last` says that the row is known to cover its last date, so that no question arises in a space that never closes.
+    A day gets its usual or earlier hours instead if `was_booked` finds the row's booking between those cells.
     """
     column = "ends" if row.get("ends") else "end_date"
     if last < first:
@@ -70,13 +87,24 @@ def rows_of(
             windows.pop()
     rest = {name: text for name, text in row.cells.items() if name not in (*_TIME_FIELDS, "duration")}
     rows = []
-    for start_cell, slots in windows:
-        if slots:
-            starts, ends = (
-                instant_of_cell(cell, zone).isoformat()
-                for cell in (start_cell, start_cell + slots * space.slot_cells)
-            )
+    for days, (start_cell, slots) in enumerate(windows):
+        cells = start_cell, start_cell + slots * space.slot_cells
+        if others := _weekly_hours(state, space, first + timedelta(days)) - {cells}:
+            cells = next((hours for hours in (cells, *sorted(others)) if was_booked(*hours)), cells)
+        if cells[0] < cells[1]:
+            starts, ends = (instant_of_cell(cell, zone).isoformat() for cell in cells)
             rows.append(replace(row, cells={**rest, "starts": starts, "ends": ends}))
     if not rows:
         raise row.error("date" if row.get("date") else "starts", "closed", KINDS["closed"].title)
     return rows
+
+
+def _weekly_hours(state: State, space: Space, day: date) -> set[tuple[int, int]]:
+    """Return the first and the end cell of a date under each weekly timetable that the space has had."""
+    openings = [row.opening for row in state.past.openings.of(space.id)]
+    openings.append(opening_of(space, state.spaces.rules.get(space.id)))
+    ranges = set()
+    for hours, slot_minutes in {(opening.week[day.weekday()], opening.slot_minutes) for opening in openings}:
+        start_cell, end_cell = open_cells(space.timezone, hours, day)
+        ranges.add((start_cell, end_cell - (end_cell - start_cell) % (slot_minutes // CELL_MINUTES)))
+    return ranges

@@ -7,9 +7,10 @@ import pytest
 
 from deskraft.client.admin.table_files import ReadOptions
 from deskraft.client.cli.commands.imports.table_reading import with_saved_answers
-from tests.api.support.imports import exported_rows, import_table, questions, run_job
-from tests.api.support.passes import close_day
-from tests.api.support.paths import BOOKINGS, PASSES
+from deskraft.wire.spaces import WEEKDAYS
+from tests.api.support.imports import exported_rows, import_table, line_errors, questions, run_job
+from tests.api.support.passes import change_space, close_day
+from tests.api.support.paths import BOOKINGS, PASSES, USERS
 
 AGAIN = {"changed-since": "again"}
 LOWER = [("sold-passes", ["keep", "lower"])]
@@ -214,3 +215,63 @@ async def test_later_period_of_an_ended_fixed_desk_is_added(office):
     await office.go_to(5, 9)
     view = await upload(office, "assignments", f"seat,login,from\nA1,alice,{office.day(5)}\n")
     assert skipped(view) == (1, None)
+
+
+@pytest.mark.parametrize("has_first_day", [False, True])
+async def test_row_that_prolongs_a_fixed_desk_is_not_skipped(office, has_first_day):
+    def until(days):
+        return f"seat,login,from,until\nA1,alice,{office.day(0) * has_first_day},{office.day(days)}\n"
+
+    await upload(office, "assignments", until(5))
+    assert line_errors(await upload(office, "assignments", until(40))) == [(2, "seat-assigned")]
+    await office.go_to(8, 9)
+    assert skipped(await upload(office, "assignments", until(40))) == (1, None)
+
+
+async def test_shortened_fixed_desk_is_skipped_after_the_audit_log_has_lost_the_act(office, monkeypatch):
+    table = "seat,login\nA1,alice\n"
+    await upload(office, "assignments", table)
+    (desk,) = (await office.get(DESKS, office.admin))["items"]
+    assert (await office.node.patch(f"{DESKS}/{desk['id']}", {"until": office.day(5)}, office.admin)).ok
+    audit = office.node.replica.state.audit
+    monkeypatch.setattr("deskraft.statemachine.accounts.audit.rules.MAX_AUDIT_RECORDS", len(audit))
+    while any(record.what == "desk-unassigned" for record in audit):
+        await office.grant(1)
+    await office.go_to(8, 9)
+    assert skipped(await upload(office, "assignments", table)) == (0, 1)
+
+
+async def test_fixed_desk_that_a_successor_has_shortened_is_skipped(office):
+    table = "seat,login\nA1,alice\n"
+    await upload(office, "assignments", table)
+    last_day = {"last_day": office.day(5)}
+    assert (await office.node.post(f"{USERS}/{office.alice_id}/last-day", last_day, office.admin)).ok
+    await office.post(DESKS, {"seat_id": "A1", "user_id": office.bob_id, "from": office.day(6)}, status=201)
+    assert skipped(await upload(office, "assignments", table)) == (0, 1)
+
+
+@pytest.mark.parametrize("is_cancelled", [False, True])
+@pytest.mark.parametrize("change", ["week", "short day", "holiday"])
+async def test_whole_day_row_finds_its_booking_after_the_hours_have_changed(office, change, is_cancelled):
+    await office.grant(5)
+    table = f"seat,date,who\nA1,{office.day(9)},alice\n"
+    await upload(office, "bookings", table)
+    if is_cancelled:
+        (stored,) = await exported_rows(office.node, "what=bookings")
+        await office.post(f"{BOOKINGS}/{stored['id']}/cancel")
+    await office.go_to(1, 9)
+    hours = {"opens": "09:00", "closes": "15:00"}
+    if change == "week":
+        await change_space(office, "", {"hours": dict.fromkeys(WEEKDAYS, hours)})
+    else:
+        await change_space(
+            office, "/days", {"first": office.day(9)} | (hours if change == "short day" else {})
+        )
+    left = await office.left()
+    view = await upload(office, "bookings", table)
+    assert (skipped(view), view["unchanged"]) == (((0, 1), 0) if is_cancelled else ((0, None), 1))
+    assert await office.left() == left
+    if is_cancelled and change != "holiday":
+        await upload(office, "bookings", table, answers=AGAIN)
+        (booking,) = (await office.get(f"{BOOKINGS}?status=confirmed"))["items"]
+        assert (booking["starts_at"][11:16], booking["ends_at"][11:16]) == ("09:00", "15:00")
