@@ -14,9 +14,11 @@ from tests.api.audit.office import (
     NEEDS_APPROVAL,
     ROOM,
     SPACE,
+    WEEKDAYS,
     at,
     date_of,
     holder_of,
+    is_assigned,
     span_of,
 )
 from tests.api.audit.repeating import File
@@ -83,6 +85,13 @@ def book_series(office, random):
     _send_for(office, random, "series", _place(office, random) | rule)
 
 
+@action(4)
+def walk_in(office, random):
+    now = {"starts_at": office.now.replace(minute=0).isoformat(), "here": True}
+    if office.today.weekday() in WEEKDAYS:
+        _send_for(office, random, "bookings", _place(office, random) | now)
+
+
 @action(2)
 def wait(office, random):
     for _, taken in _some(random, office.live_bookings()):
@@ -108,9 +117,17 @@ def move(office, random):
 def cancel(office, random):
     for login, booking in _some(random, office.live_bookings()):
         by = ADMIN if random.random() < 0.3 else office.reader(login)
-        if by == ADMIN:
-            office.free_to_cancel.add(booking["id"])
         office.send("POST", f"bookings/{booking['id']}/cancel", {}, by)
+
+
+@action(1.5)
+def cancel_and_undo(office, random):
+    """Sometimes the owner's flat rate changes in between."""
+    for login, booking in _some(random, office.live_bookings()):
+        office.send("POST", f"bookings/{booking['id']}/cancel", {}, office.reader(login))
+        if random.random() < 0.5:
+            _set_flat_rate(office, login, not office.books_without_passes(login))
+        office.send("POST", f"bookings/{booking['id']}/restore", {}, office.reader(login))
 
 
 @action(1)
@@ -251,6 +268,17 @@ def break_or_repair_seat(office, random):
         outages = [{"starts_at": start.isoformat(), "ends_at": end.isoformat()}]
         office.disrupted[day].add(seat)
     office.change("PATCH", f"{SPACE}/seats/{seat}", {"outages": outages}, random.choice(("keep", "cancel")))
+
+
+@action(1.5)
+def replace_broken_fixed_desk(office, random):
+    for desk in _some(random, office.fixed_desks()):
+        for day in [each for each in office.coming_dates() if is_assigned(desk, each)][:1]:
+            office.disrupted[day].add(desk["seat_id"])
+            outage = {"starts_at": at(day, 8).isoformat(), "ends_at": at(day, 13).isoformat()}
+            office.change("PATCH", f"{SPACE}/seats/{desk['seat_id']}", {"outages": [outage]}, "keep")
+            other = {"seat_id": random.choice(DESKS), "starts_at": at(day, 11).isoformat()}
+            office.send("POST", "bookings", _place(office, random) | other | {"user_id": desk["user_id"]})
 
 
 @action(2)

@@ -14,7 +14,6 @@ PEOPLE = ("ann", "bob", "cat", "dan")
 COMPANY, CLUB = "acme", "club"  # The company buys passes. The club's members may have a flat rate.
 DESKS, ROOM = ("A1", "A2", "A3"), "B1"
 NEEDS_APPROVAL = "A3"
-OPEN_HOURS = range(8, 22)
 WEEKDAYS = (1, 3)  # Everybody books Tuesdays and Thursdays, so that actions meet.
 FIRST_DAY = date(2027, 1, 11)
 HORIZON = FIRST_DAY + timedelta(300)  # Nothing is booked or sold for a later date.
@@ -59,9 +58,7 @@ class Office:
         self.people = list(PEOPLE)  # Without those who were deleted.
         self.files = []  # The files that were imported, oldest first.
         self.givers = {}  # By a booking's id, the people who handed it over.
-        self.left_company = set()
         self.disrupted = defaultdict(set)  # By date, the seats that were closed or out of service.
-        self.free_to_cancel = set()  # The bookings that staff cancelled, or that came from the waitlist.
         self._open()
 
     def _open(self):

@@ -156,10 +156,22 @@ class PaidOnce:
             return 0, full
         if booking["status"] == "completed":
             return full, full
-        used = (datetime.fromisoformat(booking["cancelled_at"]) - start) / HOUR
-        if used >= (end - start) / HOUR or (used <= 1 and booking["id"] in office.free_to_cancel):
-            return 0, full
-        return (1 if unit == "day" else used), full
+        return self._least_after_cancellation(unit, booking), full
+
+    def _least_after_cancellation(self, unit, booking):
+        """The running slot is left out, because the member may have booked it again for nothing."""
+        start, end = span_of(booking)
+        cancelled_at = datetime.fromisoformat(booking["cancelled_at"])
+        steps = self.office.read(f"bookings/{booking['id']}/history")["items"]
+        is_free = (
+            cancelled_at >= end  # A leaver's desks are cancelled afterwards.
+            or cancelled_at == datetime.fromisoformat(booking["created_at"])
+            or (cancelled_at - start <= HOUR and steps[-1]["by_user_id"] != booking["user_id"])
+            or any(
+                step["kind"] == "promoted" for step in steps
+            )  # A late promotion is free until its check-in.
+        )
+        return 0 if is_free else 1 if unit == "day" else (cancelled_at - start) // HOUR
 
     def _is_replacement(self, day, login, booking):
         """Return whether the booking may stand in for a broken fixed desk, or was moved from a broken seat."""

@@ -14,7 +14,8 @@ from tests.api.audit.paid_once import PaidOnce
 
 DAYS = 92
 STEPS = 130
-OPENING = ("sell_plan",) * 7 + ("sell_pack",) * 3 + ("join_or_leave_group",) * 2
+OPENING = ("sell_plan",) * 7 + ("sell_pack",) * 4 + ("join_or_leave_group",) * 2
+ALWAYS = ("book", "unblock")  # Without these, the office would soon be empty.
 TIMES = ((0, 30), (9, 20), (10, 10), (11, 10), (11, 40), (12, 10), (13, 10), (23, 30))
 
 
@@ -29,7 +30,8 @@ class Step(NamedTuple):
 def steps_of(seed):
     """Each seed omits some actions, so that the others meet more often."""
     random = Random(seed)
-    names = [name for name in ACTIONS if name == "book" or Random(f"{seed} {name}").random() < 0.75]
+    share = random.choice((0.5, 0.8))
+    names = [name for name in ACTIONS if name in ALWAYS or Random(f"{seed} {name}").random() < share]
     drawn = random.choices(names, [ACTIONS[name][1] for name in names], k=STEPS)
     days = [FIRST_DAY + ahead * DAY for ahead in range(1, DAYS)]
     weights = [4 if day.weekday() in WEEKDAYS else 1 for day in days]
