@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from deskraft.statemachine.booking.undo import rules as undo_rules
@@ -104,3 +106,22 @@ def test_model_accepts_a_late_promotion_and_its_no_show(grace):
         office.go_to(office.at(15))
         assert office.reached["promoted late"] == 1
         assert [each.status for each in office.model.bookings.values()] == ["released", "released"]
+
+
+def test_model_accepts_a_check_in_that_carries_over():
+    with scripted() as office:
+        office.set_grace("office", 15)
+        early, later = office.take("ann", "A1", 10, 11), office.take("ann", "A1", 11, 13)
+        office.go_to(office.at(10))
+        office.check_in("ann", early)
+        office.go_to(office.at(12))
+        assert office.model.bookings[later].checked_in
+
+
+def test_model_accepts_a_wait_that_a_desk_in_another_space_ends():
+    with scripted() as office:
+        for seat in office.model.spaces["night"].zone_of_seat:
+            office.take("guest", seat, 10, 12, by="admin")
+        office.wait("ann", "ann", replace(office.place("N1", 10, 12), seat=""))
+        office.take("ann", "A1", 10, 12)
+        assert office.reached["wait ended by a desk in another space"] == 1

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from hypothesis.stateful import precondition, rule
 
+from deskraft.statemachine import gates
 from tests.api.invariants.machine import Cause, Invariant, Machine, pick_from, picks, roles
 from tests.api.invariants.model import DAY, GUEST
 
@@ -91,7 +92,9 @@ class CheckIn(Machine):
     def _check_arrival(self, change, same_start):
         old, new = change.old, change.new
         walks_in = old is None and new.place.start <= self.model.now
-        if walks_in or change.cause.action == "checkin":
+        is_carried = same_start and new.checked_in and not old.checked_in and self._sits_there(old)
+        self.reach("check-in carried over", is_carried and not change.cause.actor)
+        if walks_in or is_carried or change.cause.action == "checkin":
             self.arrived[new.id] = new.place.start
         elif change.cause.action in ("move", "approve"):
             # Moving a booking to a new start time discards its check-in. A move that staff decline keeps the check-in.
@@ -105,8 +108,22 @@ class CheckIn(Machine):
         if (same_start and old.checked_in) or (came and new.status == "confirmed"):
             self.require(new.checked_in, Invariant.CHECK_IN, "came-but-not-checked-in", change)
 
+    def _sits_there(self, booking):
+        """Return whether the owner has checked in to an earlier booking of the seat, with no gap in between."""
+        place = self.model.approved_place(booking)
+        if not place or booking.owner == GUEST or self.cluster.state.version < gates.CHECK_IN_CARRIES_OVER:
+            return False
+        own = [each for each in self.model.bookings.values() if each.live and each.owner == booking.owner]
+        return any(
+            (earlier.space, earlier.seat, earlier.end) == (place.space, place.seat, place.start)
+            and (each.checked_in or self._sits_there(each))
+            for each in own
+            if (earlier := self.model.approved_place(each))
+        )
+
     def _check_release(self, change, deadlines):
         self.reach("released")
+        self.require(not self._sits_there(change.old), Invariant.CHECK_IN, "released-while-seated", change)
         self.require(not change.old.checked_in, Invariant.CHECK_IN, "released-after-check-in", change)
         lost = self.model.lost(self.model.approved_place(change.old))
         self.require(not lost, Invariant.CHECK_IN, "released-although-disrupted", change)

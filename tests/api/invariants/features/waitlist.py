@@ -110,6 +110,19 @@ class Waitlist(Machine):
             and self.model.is_room(booking.place) == (wait.place.seat in wait.rooms)
         )
 
+    def _is_served_elsewhere(self, wait, change):
+        """Return whether the owner of an entry for any desk has just got a confirmed one in another space."""
+        old, new = change.old, change.new
+        had = old and old.live and self.model.approved_place(old)
+        return (
+            self.cluster.state.version >= gates.DESK_ENDS_WAITS_ELSEWHERE
+            and (new.owner, new.status, wait.place.seat) == (wait.owner, "confirmed", "")
+            and new.place.space != wait.place.space
+            and new.place.covers(wait.place)
+            and not self.model.is_room(new.place)
+            and not (had and had.covers(wait.place))
+        )
+
     def _seats_for(self, wait):
         if self._is_seated(wait):
             return []
@@ -147,6 +160,9 @@ class Waitlist(Machine):
                 wait.request_id = new.id
             elif wait.request_id == new.id and new.status != "requested":
                 self._request_decided(name, wait, new)
+            elif not wait.request_id and self._is_served_elsewhere(wait, change):
+                self.reach("wait ended by a desk in another space")
+                del self.waits[name]
             elif not wait.request_id and change.places and wait.owner == new.owner:
                 is_served = wait.takes(new.place) or (is_promotion and self._is_alternative(wait, new))
                 if is_served:
