@@ -18,7 +18,7 @@ from tests.api.audit.runs import play
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
 
-SEEDS = (1, 2, 3, 4)
+SEEDS = (1, 7, 8, 11)  # Together they reach SITUATIONS.
 NIGHTLY_SEEDS = 200
 SITUATIONS = (
     *("used time is charged", "used time lies in a flat rate", "not covered"),
@@ -64,16 +64,16 @@ def planted(check, owner, name, defect, *, seed, is_nightly=False):
 @pytest.mark.parametrize(
     ("check", "defect", "first_seed"),
     [
-        planted("time is paid twice, or for nothing", repricing, "coming_bill", lambda *_: None, seed=2),
-        planted("the front desk", front_desk, "with_pending_changes", lambda *given: given[-1], seed=7),
-        planted("a second import of bookings", Ledger, "skip_changed", lambda *_: False, seed=10),
-        planted("used time is not paid", repricing, "coming_bill", lambda *_: None, seed=3, is_nightly=True),
+        planted("time is paid twice, or for nothing", repricing, "coming_bill", lambda *_: None, seed=8),
+        planted("the front desk", front_desk, "with_pending_changes", lambda *given: given[-1], seed=11),
+        planted("a second import of bookings", Ledger, "skip_changed", lambda *_: False, seed=11),
+        planted("used time is not paid", repricing, "coming_bill", lambda *_: None, seed=5, is_nightly=True),
         planted(
             "a finished month stays",
             recording,
-            "_end_of_terms",
-            lambda *given: given[-1],
-            seed=5,
+            "_record_terms",
+            lambda *_: None,
+            seed=1,
             is_nightly=True,
         ),
         planted(
@@ -84,7 +84,7 @@ def planted(check, owner, name, defect, *, seed, is_nightly=False):
             passes_imports,
             "_keeps_balance",
             lambda *_: False,
-            seed=11,
+            seed=9,
             is_nightly=True,
         ),
     ],
