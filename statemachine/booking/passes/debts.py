@@ -12,7 +12,7 @@ from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.booking.passes import advances, plans
 from deskraft.statemachine.booking.passes.model import AccountKey, PassAccount
 from deskraft.statemachine.booking.passes.units import UNITS, is_per_date
-from deskraft.statemachine.booking.repricing.rules import is_waived
+from deskraft.statemachine.booking.repricing.rules import falls_to_receiver, is_waived
 from deskraft.statemachine.store.tables import Tables
 
 
@@ -80,9 +80,10 @@ def _will_be_freed(tables: Tables, key: AccountKey, day: int) -> bool:
 
 
 def _waived(tables: Tables, account: PassAccount) -> Counter[int]:
-    """Return, by date, what bookings have drawn on the account that a flat rate will refund."""
+    """Return, by date, what bookings have drawn on the account that their start will refund."""
     passes, user_id = tables.passes, account.key.user_id
-    candidates = passes.payments_of.get(user_id, {}) if user_id else passes.payments
+    is_leaving = user_id in tables.departures.by_user  # Others' bookings may then be refunded too.
+    candidates = passes.payments_of.get(user_id, {}) if user_id and not is_leaving else passes.payments
     verdicts: dict[tuple[str, str, str], bool] = {}
     charges: dict[object, tuple[int, int]] = {}
     for booking_id in tables.bookings.to_reprice.keys() & candidates.keys():
@@ -92,7 +93,7 @@ def _waived(tables: Tables, account: PassAccount) -> Counter[int]:
             if paid.lot.drawn and paid.account_number == account.number and booking.status in LIVE:
                 if seat not in verdicts:
                     verdicts[seat] = is_waived(tables, booking)
-                if verdicts[seat]:
+                if verdicts[seat] or falls_to_receiver(tables, booking, paid):
                     # Several bookings may share the line of a desk day.
                     charge = paid.line if is_per_date(paid.key.unit) else (booking_id, position)
                     charges[charge] = paid.day, paid.lot.amount

@@ -6,9 +6,10 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.passes import bills, charging, prices
+from deskraft.statemachine.booking.passes import advances, bills, charging, prices
 from deskraft.statemachine.booking.passes.dues import intersection, union
-from deskraft.statemachine.booking.passes.model import Payment
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Paid, Payment
+from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.past.flat_rates import has_flat_rate
 from deskraft.statemachine.booking.waitlist.rules import serve_again
@@ -40,6 +41,19 @@ def is_waived(tables: Tables, booking: Booking) -> bool:
     return coming_bill(tables, booking) is not None and not prices.of_booking(tables, booking)
 
 
+def is_drawn_on_giver(booking: Booking, paid: Paid) -> bool:
+    """Return whether a handed-over booking has drawn this pass ahead on an earlier owner's plan."""
+    return paid.lot.drawn and paid.key.user_id not in ("", booking.user_id)
+
+
+def falls_to_receiver(tables: Tables, booking: Booking, paid: Paid) -> bool:
+    """Return whether a giver would owe this pass after a last day that was set since the hand-over."""
+    if not (is_drawn_on_giver(booking, paid) and tables.departures.is_gone_on(paid.key.user_id, paid.day)):
+        return False
+    account = tables.passes.accounts.get(paid.key)
+    return account is not None and advances.total(account, paid.day, paid.day) > 0
+
+
 @timer_handler(PRICE_DUE)
 def reprice(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """Charge or refund a marked booking that has begun. What the balances lack is not covered."""
@@ -47,8 +61,17 @@ def reprice(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     bill = coming_bill(tables, booking)
     context.work += charging.TRIAL_WORK
     tables.bookings.unmark_for_repricing(booking)
-    if bill is None or not tables.accounts.users[booking.user_id].login_key:
+    payment = bills.payment_of(tables, booking)
+    changes_payer = any(falls_to_receiver(tables, booking, paid) for paid in payment.paid)
+    if not (bill or changes_payer) or not tables.accounts.users[booking.user_id].login_key:
         return
+    bill = bill or payment
+    if changes_payer:
+        prepaid = tuple(paid for paid in payment.paid if paid.account_number == PAID_ELSEWHERE)
+        refund = Transaction(tables, context)
+        settle(refund, replace(payment, dues=bills.prepaid_dues(payment), approved_dues=(), forfeited=()))
+        refund.commit()
+        bill = replace(bill, paid=prepaid)
     transaction = Transaction(tables, context)
     charging.settle_on_credit(transaction, bill)
     transaction.commit()

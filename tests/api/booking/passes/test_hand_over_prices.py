@@ -80,6 +80,18 @@ async def test_givers_plan_pays_only_until_the_last_day(office, last_day, expect
     assert await billed(office, 10, 10, UNIT) == expected
 
 
+@pytest.mark.parametrize(("last_day", "expected"), [(20, {"alice": (3, 0)}), (2, {"bob": (3, 3)})])
+async def test_last_day_that_is_set_after_the_hand_over_ends_the_givers_debt(office, last_day, expected):
+    await office.grant(3, unit=UNIT, **PLAN, renews_on=office.day(5))
+    await office.book(10, seat=ROOM, slots=3)
+    assert await hand_over(office) == [(0, 3, 0)]
+    await set_last_day(office, last_day)
+    assert await balances(office, "not_covered", UNIT) == {}
+    office.node.replica.advance(11 * 24 * 3600)
+    office.admin = await office.node.admin()
+    assert await billed(office, 10, 10, UNIT) == expected
+
+
 async def test_what_a_group_owed_stays_the_groups(office):
     await office.grant(9, unit=UNIT, **PLAN, renews_on=office.day(5), group_id="team")
     await office.book(10, seat=ROOM, slots=3)
