@@ -22,6 +22,7 @@ from deskraft.statemachine.booking.passes.dues import (
     difference,
     intersection,
     item_of,
+    outside,
     union,
     within,
 )
@@ -127,9 +128,19 @@ def _prepaid_on_free_seat(tables: Tables, before: Booking, want: BookSeat) -> Du
         return ()
     tariff = prices.Tariff(tables, before.user_id, want.space_id, before)
     unit = tariff.unit_if_charged(want.seat_id)
-    amount = sum(paid.lot.amount for paid in prepaid if paid.key.unit == unit)
+    prepaid = [paid for paid in prepaid if paid.key.unit == unit]
     dues = () if tariff.unit_of(want.seat_id) else prices.price(tables, unit, want)
-    return dues[:amount] if is_per_date(unit) else within(dues, 0, want.start_cell + amount // CELL_MINUTES)
+    if not is_per_date(unit):
+        return within(dues, 0, want.start_cell + sum(paid.lot.amount for paid in prepaid) // CELL_MINUTES)
+    # A desk day that another booking shares cannot move, and the new date must not cost a real pass instead.
+    paid_days = tables.passes.paid_days
+    shared = {
+        (paid.space_id, paid.day)
+        for paid in prepaid
+        if len(paid_days.get((before.user_id, paid.space_id, paid.day), ())) > 1
+    }
+    staying = tuple(due for due in dues if (due.space_id, due.day) in shared)
+    return union(staying, difference(dues, staying)[: len(prepaid) - len(shared)])
 
 
 def _cap_unchecked_change(
@@ -150,9 +161,13 @@ def _cap_unchecked_change(
     return intersection(approved_dues, dues)
 
 
-def after_approval(payment: Payment) -> Bill:
+def after_approval(tables: Tables, booking: Booking, payment: Payment) -> Bill:
     """Return the bill after staff has approved a request."""
-    return replace(payment, approved_dues=()), ""
+    dues = payment.dues
+    is_moved = payment.approved_dues and not outside(dues, booking.start_cell, booking.end_cell)
+    if is_moved and not payment.forfeited and tables.version >= gates.PREPAID_FOLLOWS_FREE_MOVE:
+        dues = _prepaid_on_free_seat(tables, booking, prices.request_for(booking)) or dues
+    return replace(payment, dues=dues, approved_dues=()), ""
 
 
 def after_decline(payment: Payment) -> Bill:

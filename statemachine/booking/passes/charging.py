@@ -271,7 +271,7 @@ def charge_approved(tables: Tables, context: ApplyContext, booking: Booking) -> 
     if tables.version < gates.PASS_SETTLEMENT:
         charge_replay.charge_booking(tables, context, booking, payment.dues)
     else:
-        charge(tables, context, *bills.after_approval(payment))
+        charge(tables, context, *bills.after_approval(tables, booking, payment))
 
 
 def charge_ended(

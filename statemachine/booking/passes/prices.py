@@ -108,9 +108,14 @@ def price(tables: Tables, unit: Unit | None, want: BookSeat) -> Dues:
 def of_booking(tables: Tables, booking: Booking) -> Dues:
     """Return what a stored booking would cost its owner today, in the unit in which it was paid, if any."""
     unit = Tariff(tables, booking.user_id, booking.space_id, booking).unit_of(booking.seat_id)
+    dues = price(tables, unit, request_for(booking))
+    return without_free_time(tables, dues, booking.user_id, booking.user_id, booking)
+
+
+def request_for(booking: Booking) -> BookSeat:
+    """Return a request for a stored booking's seat and time, which serves only to price them."""
     grid = DayGrid(rules_revision="", slot_cells=booking.end_cell - booking.start_cell, windows=())
-    want = BookSeat(booking.id, booking.space_id, booking.seat_id, booking.start_cell, 1, grid)
-    return without_free_time(tables, price(tables, unit, want), booking.user_id, booking.user_id, booking)
+    return BookSeat(booking.id, booking.space_id, booking.seat_id, booking.start_cell, 1, grid)
 
 
 def dated(tables: Tables, unit: Unit, want: BookSeat, start_cell: int, end_cell: int) -> Dues:

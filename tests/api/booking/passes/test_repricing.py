@@ -175,3 +175,36 @@ async def test_imported_payment_follows_a_move_under_a_flat_rate(office, slots, 
     await by_own_limits(office, on=False)
     await office.go_to(3, 11)
     assert await billed(office, 0, 5) == expected
+
+
+@pytest.mark.parametrize(
+    ("verdict", "unit"), [("approve", "desk_hour"), ("approve", "day"), ("decline", "day")]
+)
+async def test_imported_payment_follows_a_move_that_needs_approval(office, verdict, unit):
+    await change_space(office, "/seats/A3", {"zone": "quiet"})
+    quiet = {"zone": "quiet", "groups": [], "approval_minutes": 1440}
+    await office.set(policy={"desks_by_hour": unit == "desk_hour"}, zone_rules=[quiet])
+    await office.grant(5, unit=unit)
+    await by_own_limits(office, on=True)
+    table = f"space,seat,starts,ends,login\nhq,A1,{office.day(2)} 10:00,{office.day(2)} 12:00,alice"
+    await import_table(office.node, "bookings", table, paid=True)
+    (booking,) = (await office.get("/api/v1/bookings"))["items"]
+    path = f"/api/v1/bookings/{booking['id']}"
+    move = {"seat_id": "A3", "starts_at": office.place(3)["starts_at"]}
+    assert (await office.post(f"{path}/move", move, office.alice))["status"] == "requested"
+    await office.post(f"{path}/{verdict}", {})
+    await by_own_limits(office, on=False)
+    await office.go_to(3, 11)
+    assert (await billed(office, 0, 5, unit), await office.left()) == ({}, 5)
+
+
+async def test_move_from_a_shared_imported_day_spends_no_pass_under_a_flat_rate(office):
+    await office.set(policy={"desks_by_hour": False})
+    await office.grant(5)
+    await by_own_limits(office, on=True)
+    rows = [f"hq,A1,{office.day(2)} {hour}:00,{office.day(2)} {hour + 1}:00,alice" for hour in (10, 14)]
+    await import_table(office.node, "bookings", "\n".join(["space,seat,starts,ends,login", *rows]), paid=True)
+    booking, _ = (await office.get("/api/v1/bookings"))["items"]
+    move = {"starts_at": office.place(3)["starts_at"]}
+    await office.post(f"/api/v1/bookings/{booking['id']}/move", move, office.alice)
+    assert (await billed(office, 0, 5, "day"), await office.left()) == ({}, 5)
