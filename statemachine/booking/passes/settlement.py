@@ -298,7 +298,7 @@ def _rebook(transaction: Transaction, payment: Payment, paid: Paid, item: Item) 
     old = transaction.refund_facts(payment, paid)
     credited = account.balance + paid.lot.amount
     transaction.write(account.key, "refunded", paid.lot, credited, cause="moved", **old)
-    new = transaction.facts(payment, item.space_id, item.day)
+    new = transaction.payers_facts(payment, moved)
     debit = replace(paid.lot, amount=-paid.lot.amount)
     transaction.write(account.key, "spent", debit, account.balance, cause="moved", **new)
     return replace(moved, line=transaction.lines[-1].number)

@@ -92,6 +92,17 @@ async def test_last_day_that_is_set_after_the_hand_over_ends_the_givers_debt(off
     assert await billed(office, 10, 10, UNIT) == expected
 
 
+async def test_giver_who_pays_is_still_charged_after_the_receiver_moves_the_meeting(office):
+    await office.grant(5, unit=UNIT)
+    await office.book(3, seat=ROOM, slots=3)
+    await hand_over(office)
+    (meeting,) = (await office.get(BOOKINGS, office.bob))["items"]
+    await office.post(
+        f"{BOOKINGS}/{meeting['id']}/move", {"starts_at": office.place(4)["starts_at"]}, office.bob
+    )
+    assert await billed(office, 3, 4, UNIT) == {"alice": (3, 0)}
+
+
 async def test_what_a_group_owed_stays_the_groups(office):
     await office.grant(9, unit=UNIT, **PLAN, renews_on=office.day(5), group_id="team")
     await office.book(10, seat=ROOM, slots=3)
