@@ -137,8 +137,8 @@ class MeetingStore:
     def _unindex(self, meeting: Meeting) -> None:
         self._count(meeting, -1)
         self.attendees -= len(meeting.attendees)
-        for attendee in meeting.attendees:
-            if attendee.user_id:
-                self.by_member[attendee.user_id].remove(meeting.booking_id)
-                if not self.by_member[attendee.user_id]:
-                    del self.by_member[attendee.user_id]
+        # Before rules version 12, a member could also be listed as removed.
+        for user_id in dict.fromkeys(attendee.user_id for attendee in meeting.attendees if attendee.user_id):
+            self.by_member[user_id].remove(meeting.booking_id)
+            if not self.by_member[user_id]:
+                del self.by_member[user_id]

@@ -9,6 +9,7 @@ from collections.abc import Container
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.booking.attendee_edits import rules as edits
 from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails
 from deskraft.statemachine.booking.rooms import notices, quotas
@@ -72,6 +73,10 @@ def set_attendees(
             date = member_date if invitee.user_id else guest_date
             attendees.append(Attendee(number, invitee.user_id, invitee.name, invitee.email, series=date))
     removed = [entry for entry in entries if entry.status == "removed"]
+    if tables.version >= gates.MEMBER_LISTED_ONCE:
+        # A hand-over marks its receiver as removed.
+        listed_ids = {attendee.user_id for attendee in attendees if attendee.user_id}
+        removed = [entry for entry in removed if entry.user_id not in listed_ids]
     for entry in listed.values():
         if entry.email:  # The cancellation's email may still wait, and needs the guest's address.
             removed.append(replace(entry, name="", status="removed", mailed=False, withheld=False))

@@ -123,7 +123,8 @@ def _load_meeting(tables: Tables, meeting: Meeting) -> None:
     members = [attendee.user_id for attendee in meeting.attendees if attendee.user_id]
     require(meeting.booking_id in tables.bookings.by_id, "attendees for an unknown booking")
     require(meeting.booking_id not in tables.meetings.by_booking, "duplicate meeting")
-    require(len(set(members)) == len(members), "duplicate attendee")
+    listed = [entry.user_id for entry in meeting.attendees if entry.user_id and entry.status != "removed"]
+    require(len(set(listed)) == len(listed), "duplicate attendee")
     require(all(user_id in tables.accounts.users for user_id in members), "attendee who is an unknown user")
     tables.meetings.put(meeting, tables.bookings.by_id[meeting.booking_id].user_id)
 

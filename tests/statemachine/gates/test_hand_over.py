@@ -7,12 +7,15 @@ import pytest
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.booking.assignments.model import EVERY_WEEKDAY, NO_END, AssignSeat, NewAssignment
-from deskraft.statemachine.booking.rooms.model import InvitationDue
+from deskraft.statemachine.booking.rooms.model import InvitationDue, Invitations
+from deskraft.statemachine.booking.series.model import ChangeSeries
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent
 from scripts.tools.model.builders import DAY_MS, World
-from tests.statemachine.support.meetings import weekly_meeting
+from scripts.tools.model.snapshot_roundtrip import differences
+from tests.statemachine.support.meetings import BOB, VERA, weekly_meeting
 from tests.statemachine.support.spaces import DATE
-from tests.statemachine.support.worlds import assert_valid_and_restorable, send_as
+from tests.statemachine.support.worlds import assert_valid_and_restorable, send_as, send_ok
 
 
 @pytest.mark.parametrize(
@@ -44,3 +47,20 @@ def test_hand_over_keeps_a_desks_past_with_its_holder_from_rules_version_11(vers
     assert world.do(hand_over, scope="root", session="next-day").ok
     assert [desk.user_id for desk in world.state.assignments.of_space("hq")] == holders
     assert_valid_and_restorable(world)
+
+
+@pytest.mark.parametrize(("version", "statuses"), [(11, ["invited", "removed"]), (12, ["invited"])])
+def test_receiver_is_listed_once_on_a_handed_over_date_from_rules_version_12(version, statuses):
+    world = weekly_meeting(version)
+    both = ChangeSeries("s1", "", None, Invitations((VERA, BOB)))
+    send_ok(world, both)
+    # The first date has begun, so it stays with Ann.
+    world.now_ms = world.state.bookings.by_id["s1-0"].start_cell * CELL_MS + 1
+    new_ids = tuple(f"new{number}" for number in range(9))
+    assert send_as(world, TransferHoldings("ann", "bob", meetings_only=True, new_ids=new_ids)).ok
+    send_ok(world, both)
+    attendees = world.state.meetings.by_booking["s1-1"].attendees
+    assert [attendee.status for attendee in attendees if attendee.user_id == "bob"] == statuses
+    assert differences(world.state) == []
+    send_ok(world, ChangeSeries("s1", "", None, Invitations((VERA,))))
+    assert differences(world.state) == []
