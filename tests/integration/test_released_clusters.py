@@ -23,6 +23,17 @@ each_release = pytest.mark.parametrize("release", fixtures.releases(), ids=lambd
 OLDEST, *BETWEEN, NEWEST = fixtures.releases()
 
 
+def without_later_sequences(then, now):
+    """Put the earlier `SEQUENCE` in place of a higher one. A fixed desk's now follows its space's revision too."""
+
+    def is_raised(old, new):
+        name, _, number = old.partition(":")
+        return name == "SEQUENCE" and new.startswith("SEQUENCE:") and int(new.partition(":")[2]) > int(number)
+
+    paired = [old if is_raised(old, new) else new for old, new in zip(then, now, strict=False)]
+    return paired + now[len(paired) :]
+
+
 async def changed(call, reads):
     found = []
     for before in reads:
@@ -40,6 +51,7 @@ async def changed(call, reads):
             then, now = (
                 [line for line in lines if not line.startswith(BUSY_STATUS)] for lines in (then, now)
             )
+            now = without_later_sequences(then, now)
         if (
             before.path == "/admin/mail-texts"
         ):  # The default mail texts come from the release, not from the stored data, so ignore them.

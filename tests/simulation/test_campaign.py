@@ -51,8 +51,9 @@ def test_violation_report_has_trace_rerun_command_and_diagram(tmp_path: Path) ->
     """The report of a violation contains the command that reproduces it and the trace, and an SVG diagram is written beside it."""
     failed = _failing()
     directory, lines = write_report(failed, tmp_path)
-    assert failed.violation in lines[-1]
+    assert failed.violation[:100] in lines[-1]  # The console cuts a long line.
     output = (directory / "report.txt").read_text(encoding="utf-8")
+    assert failed.violation in output
     assert f"again: {failed.job.command}" in output
     assert " LEADS term " in output and " fault #" in output
     ElementTree.parse(directory / "run.svg")

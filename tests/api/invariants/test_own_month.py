@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from deskraft.statemachine.booking.passes import advances, months, settlement
+from deskraft.statemachine.booking.passes import debts, months, settlement
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.undo import recording, repayment
 from scripts.tools.seeds import FIXED_SEED, seed_of_run
@@ -69,8 +69,8 @@ def test_scripted_sequence_passes_without_an_injected_bug(feature):
     assert SITUATIONS - set(+play(feature)) == set()
 
 
-def promise_everything(_, account):
-    return {advance.day: advance.amount for advance in account.advances}
+def promise_everything(_tables, _account, advanced):
+    return advanced
 
 
 @pytest.mark.system
@@ -81,8 +81,8 @@ def promise_everything(_, account):
         (months, "repay", lambda _, paid, __: paid.lot, "balance-differs"),
         (months, "move_advance", lambda *_: None, "unbalanced"),
         (Transaction, "begin_month", lambda _, account, __: account, "balance-differs"),
-        (advances, "promised", promise_everything, "unreported"),
-        (settlement, "from_own_month", lambda *_: [], "pack-paid-first"),
+        (debts, "_promised", promise_everything, "unreported"),
+        (settlement, "from_balances", lambda *_: [], "pack-paid-first"),
         (repayment, "switch_back", lambda *_: None, "undo-swapped"),
         (recording, "not_covered_before", lambda *_: (), "undo-swapped"),
     ],
