@@ -45,7 +45,7 @@ async def test_admin_resends_and_deletes_undeliverable_notifications(
         "All undelivered events will be deleted: 2. This can’t be undone."
     )
     await press_in_dialog(page, "Delete")
-    await expect(page.locator("main")).to_contain_text("Everything has been delivered.")
+    await expect(page.locator("main")).to_contain_text("not everything has been delivered\xa0— waiting: 1.")
     assert (
         len(node.replica.state.outbox.held[sink_id]),
         len(node.replica.state.outbox.dead_letters[sink_id]),

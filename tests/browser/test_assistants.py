@@ -106,8 +106,10 @@ async def test_slot_in_progress_is_not_offered_for_the_member(coworking):
 async def test_withdrawn_assistant_is_told_and_books_for_himself(coworking):
     page = await open_for_bella(coworking)
     await expect(book_button(page)).to_be_enabled()
+    url = page.url
+    await page.goto("about:blank")  # An open page would learn of the withdrawal from its event.
     await coworking.node.put("/api/v1/me/deputies", {"logins": []}, await coworking.token("bella"))
-    await page.reload()
+    await page.goto(url)
     await expect(page.locator(".toast")).to_contain_text("You can no longer book for that person")
     await expect(book_button(page)).to_be_enabled()
 
