@@ -1,4 +1,7 @@
-"""The bookings report endpoint (JSON or CSV). `node.reports.booking_statistics` computes the figures; this module builds the rows."""
+"""The bookings report endpoint (JSON or CSV).
+
+`node.reports.booking_statistics` computes the figures; this module builds the rows.
+"""
 
 from __future__ import annotations
 

@@ -43,8 +43,8 @@ class Spending:
     def is_unusable(self, key: AccountKey) -> bool:
         """Return whether no space charges the holder in this unit.
 
-        Desk days and room hours are often granted before passes are required. So they count only for a holder who pays by the hour,
-        or whose flat rate makes the rooms free.
+        Desk days and room hours are often granted before passes are required. So they count only for a
+        holder who pays by the hour, or whose flat rate makes the rooms free.
         """
         pays_by_hour = False
         for units in self._units_of_spenders(key):
@@ -54,7 +54,7 @@ class Spending:
         return pays_by_hour or key.unit == "desk_hour" or self.has_free_rooms(key)
 
     def has_free_rooms(self, key: AccountKey) -> bool:
-        """Return whether the account has room hours, and only flat rates keep its holder from spending them."""
+        """Return whether only flat rates keep the holder from spending room hours."""
         if key.unit != "room_hour" or any(key.unit in units for units in self._units_of_spenders(key)):
             return False
         return any(key.unit in units for units in self._units_of_spenders(key, flat_rates=False))

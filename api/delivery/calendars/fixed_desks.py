@@ -43,7 +43,7 @@ def desks_on(state: State, desks: Iterable[Assignment], day: int, *, released: b
 
 
 def _revision(state: State, space: Space, day: Presence) -> str:
-    """Return the latest revision that can have changed the day's times, which gives the event's `SEQUENCE`."""
+    """Return the latest revision that can have changed the day's times, for the event's `SEQUENCE`."""
     zone_data = state.zone_data.get(space.timezone, ())
     revisions = day.revision, space.revision, *(record.revision for record in zone_data[-1:])
     return max(filter(None, revisions), key=sequence_of)

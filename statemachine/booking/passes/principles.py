@@ -156,7 +156,7 @@ def change_costs_what_it_adds(
 
 
 def _replaces_fixed_desk(tables: Tables, want: BookSeat, booking: Booking, unit: Unit) -> bool:
-    """Return whether a booking is free only during an outage, so that it does not make its whole date free."""
+    """Return whether a booking is free only during an outage, and so makes no whole date free."""
     if booking.user_id not in tables.assignments.by_user or tables.version < gates.FREE_DESK_FOR_HOLDER:
         return False
     held_time = prices.dated(tables, unit, want, booking.start_cell, booking.end_cell)

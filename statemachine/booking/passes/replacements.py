@@ -67,7 +67,7 @@ def broken_cells(tables: Tables, user_id: str, start_cell: int, end_cell: int) -
 def booked_cells(
     tables: Tables, user_id: str, start_cell: int, end_cell: int, but: Booking | None = None
 ) -> int:
-    """Return the bitmap of the cells in which the user has booked a desk that works. Bit 0 is `start_cell`."""
+    """Return the bitmap of the cells in which the user has booked a working desk. Bit 0 is `start_cell`."""
     bits = 0
     for booking in policies.bookings_of(tables, user_id, start_cell, end_cell, but):
         tables.meter.charge(ROW_WORK)
