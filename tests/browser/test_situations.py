@@ -187,7 +187,7 @@ async def test_has_left_reads_as_an_early_end_with_its_charge(coworking):
     await called(coworking.node, coworking.admin, f"{BOOKINGS}/{booking['id']}/free")
     page = await coworking.screen("bella", "history")
     row = page.locator("[data-booking]")
-    for text in ("ended early", "10:00–12:00", "Paid: 1 desk day"):
+    for text in ("ended early", "10:00–11:20", "Paid: 1 desk day"):
         await expect(row.locator("summary")).to_contain_text(text)
     await row.locator("summary").click()
     await expect(row.locator(".steps li").last).to_contain_text("Ended early")

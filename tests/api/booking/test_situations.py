@@ -33,17 +33,18 @@ async def test_every_read_shows_has_left_as_an_early_end(node):
     admin, alice, bob = await node.admin(), await node.user(), await node.user("bob")
     await expect_ok(await node.patch(f"{HQ}/seats/A1", {"kind": "room", "capacity": 4}, admin))
     booking = await book(node, alice, "A1", 10, 4, attendees=[{"user_id": await id_of(node, bob)}])
-    node.replica.set_clock(f"{DAY}T11:20:00+03:00")
+    left_at = f"{DAY}T11:20:00+03:00"
+    node.replica.set_clock(left_at)
     admin, path = await node.admin(), f"{BOOKINGS}/{booking['id']}"
-    assert (await expect_ok(await node.post(f"{path}/free", None, admin)))["left_at"] == at(12)
+    assert (await expect_ok(await node.post(f"{path}/free", None, admin)))["left_at"] == left_at
     step = (await expect_ok(await node.get(f"{path}/history", admin)))["items"][-1]
-    assert (step["kind"], step["ends_at"]) == ("ended", at(12))
+    assert (step["kind"], step["ends_at"]) == ("ended", left_at)
     (item,) = (await expect_ok(await node.get(f"/api/v1/spaces/hq/day?date={DAY}", admin)))["items"]
-    assert item["left_at"] == at(12)
+    assert item["left_at"] == left_at
     for login, name, value in (("alice", "cause", "ended"), ("bob", "notice", "updated")):
         token = (await node.tokens(login))["access_token"]
         data = (await expect_ok(await node.get("/api/v1/me/inbox", token)))["items"][0]["data"]
-        assert (data[name], data["ends_at"]) == (value, at(12))
+        assert (data[name], data["ends_at"]) == (value, left_at)
 
 
 async def test_staff_learn_the_zones_that_are_closed_to_a_person_only_in_their_space(node):

@@ -223,7 +223,7 @@ async def test_chat_says_that_the_booking_of_a_person_who_has_left_ended_early(n
     state = node.replica.state
     event = BookingCancelled(state.bookings.by_id[booking["id"]], await id_of(node, admin), state.now_ms)
     assert re.fullmatch(
-        "Ended early: Desk A1, .* 10:00–11:00 .* ← .* 10:00–13:00 .*", line_about(event, state, "en")
+        "Ended early: Desk A1, .* 10:00–10:20 .* ← .* 10:00–13:00 .*", line_about(event, state, "en")
     )
 
 

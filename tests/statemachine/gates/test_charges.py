@@ -112,6 +112,7 @@ def test_lost_time_is_refunded_while_a_free_extension_waits_from_rules_version_6
 @pytest.mark.parametrize(("version", "days"), [(11, 1), (12, 0)])
 def test_desk_for_holder_of_broken_fixed_desk_is_free_from_rules_version_12(version: int, days: int) -> None:
     world = selling(version)
+    assert world.do(NoteZoneData(world.state.spaces.by_id["hq"].timezone, UTC), scope="zones:").ok
     assert world.admin(AssignSeat(DESK, world.state.spaces.by_id["hq"].revision, UTC, NO_CONSENT)).ok
     assert world.seat(outages=(Outage(FREE_CELL, FREE_CELL + 3 * HOUR, ""),)).ok
     want = world.booking("spare", "A2")
@@ -374,8 +375,10 @@ def test_shortened_booking_keeps_the_pack_of_a_deleted_group_from_rules_version_
     assert sum(advance.amount for advance in world.state.passes.accounts[hours].advances) == owed
 
 
-@pytest.mark.parametrize(("version", "left_cell"), [(9, 0), (10, FREE_CELL + HOUR)])
-def test_freed_seat_records_the_end_of_the_visit_from_rules_version_10(version: int, left_cell: int) -> None:
+@pytest.mark.parametrize(
+    ("version", "left_cell"), [(9, 0), (10, FREE_CELL + HOUR), (11, FREE_CELL + HOUR), (12, FREE_CELL + 2)]
+)
+def test_freed_seat_records_the_end_of_the_visit_by_its_rules_version(version: int, left_cell: int) -> None:
     world = premises_at(version)
     assert world.do(world.booking("b1", slots=3), scope="ann", session="s-ann").ok
     world.now_ms = (FREE_CELL + 2) * CELL_MS

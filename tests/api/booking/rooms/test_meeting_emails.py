@@ -358,8 +358,8 @@ async def test_no_show_email_blames_a_missed_check_in_only_if_the_timer_released
 
 
 @pytest.mark.parametrize("repeats", [{}, {"rrule": "FREQ=WEEKLY;COUNT=3"}])
-@pytest.mark.parametrize(("slots", "end"), [(3, "10:00"), (1, "09:25")])
-async def test_calendars_keep_a_meeting_that_everybody_has_left(team, repeats, slots, end):
+@pytest.mark.parametrize("slots", [3, 1])
+async def test_calendars_keep_a_meeting_that_everybody_has_left(team, repeats, slots):
     booking = await team.book("bob", "vera", slots=slots, **repeats)
     if repeats:
         booking, *_ = await team.dates(booking)
@@ -373,6 +373,6 @@ async def test_calendars_keep_a_meeting_that_everybody_has_left(team, repeats, s
     assert subjects == ["Ended early", "Updated", "Updated"]
     for calendar in (*team.calendars.values(), *team.outlooks.values()):
         first, *later = calendar.appointments
-        assert (f"{first.start:%H:%M}", f"{first.end:%H:%M}", len(later)) == ("09:00", end, 2 * len(repeats))
+        assert (f"{first.start:%H:%M}-{first.end:%H:%M}", len(later)) == ("09:00-09:25", 2 * len(repeats))
     file = await (await team.node.get(f"{booking}/calendar", team.tokens["alice"])).text()
-    assert "STATUS:CONFIRMED" in file and f"DTEND:20261201T{end.replace(':', '')}00Z" in file
+    assert "STATUS:CONFIRMED" in file and "DTEND:20261201T092500Z" in file
