@@ -341,8 +341,10 @@ def hand_over(office, random):
 @action(0.6)
 def delete_account(office, random):
     login = random.choice([*filter(office.is_blocked, office.people)] or office.people)
+    begun = [each for each in office.bookings(login, f"to={office.today}") if span_of(each)[0] <= office.now]
     if len(office.people) > 2 and office.send("DELETE", _user(office, login)).ok:
         office.people.remove(login)
+        office.of_deleted += [(login, booking) for booking in begun if booking["id"] in office.givers]
 
 
 @action(1.5)

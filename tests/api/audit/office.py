@@ -58,6 +58,7 @@ class Office:
         self.people = list(PEOPLE)  # Without those who were deleted.
         self.files = []  # The files that were imported, oldest first.
         self.givers = {}  # By a booking's id, the people who handed it over.
+        self.of_deleted = []  # Deleted people, with the begun bookings that had been handed over to them.
         self.disrupted = defaultdict(set)  # By date, the seats that were closed or out of service.
         self._open()
 

@@ -82,6 +82,9 @@ class PaidOnce:
             ]
             for login in office.people
         }
+        for login, booking in office.of_deleted:  # A giver who paid for one stays charged.
+            if date_of(booking) == day and _has_begun(booking):
+                begun.setdefault(login, []).append(booking)
         for unit in self.units:
             of_unit = {
                 login: [each for each in bookings if (each["seat_id"] == ROOM) == (unit == "room_hour")]
@@ -138,6 +141,8 @@ class PaidOnce:
         office = self.office
         start, end = span_of(booking)
         full = 1 if unit == "day" else (end - start) / HOUR
+        if login not in office.people:
+            return 0, full
         is_charged_anyway = unit == "room_hour" and office.charges_rooms
         flat = {False} if is_charged_anyway else self.flat[day, login]
         stays_paid = self.was_in_company.intersection(office.givers.get(booking["id"], ()))
