@@ -154,6 +154,7 @@ class PaidOnce:
         is_excused = (
             True in flat  # The flat rate began, ended or was paused on that date.
             or booking["note"] == PAID_ELSEWHERE
+            or (unit == "day" and self._has_prepaid_day(day, login))
             or booking["seat_id"] in office.disrupted.get(day, ())
             or self._is_replacement(day, login, booking)
         )
@@ -162,6 +163,11 @@ class PaidOnce:
         if booking["status"] == "completed":
             return full, full
         return self._least_after_cancellation(unit, booking), full
+
+    def _has_prepaid_day(self, day, login):
+        """One desk day pays for all of a person's desks on a date, also if it was imported as paid."""
+        own = self.office.bookings(login, f"from={day}&to={day}")
+        return any(each["note"] == PAID_ELSEWHERE and each["seat_id"] != ROOM for each in own)
 
     def _least_after_cancellation(self, unit, booking):
         """The running slot is left out, because the member may have booked it again for nothing."""
