@@ -99,7 +99,8 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
     """Staff only. If bookings conflict with the assignment, the error `affected-changed` lists them and includes a token.
     Repeat the request with that token to confirm.
 
-    A leaver's fixed desk can be assigned from the day after the last day. That shortens it, and tells the leaver.
+    A leaver's fixed desk can be assigned from the day after the last day. That shortens it, and tells the
+    leaver.
     """
     first = _day_of(body.first, "/from")
     last = NO_END if body.until is None else _day_of(body.until, "/until")

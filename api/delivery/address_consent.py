@@ -76,7 +76,8 @@ async def confirmation_page(context: RequestContext, _: None) -> web.Response:
 )
 async def decline(context: RequestContext, _: None) -> web.Response:
     """Blocks confirmation codes to the address for 180 days, and removes the address from the account unless it was confirmed.
-    The account to which a staff list gives the address is exempt. Also handles one-click unsubscribe (RFC 8058).
+    The account to which a staff list gives the address is exempt. Also handles one-click unsubscribe (RFC
+    8058).
     """
     user_id, mailbox = read_link(context)
     state = context.services.replica.state

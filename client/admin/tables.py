@@ -44,9 +44,9 @@ class Tables(ImportJobs):
         """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id` overrides the table's space column.
         `history` also imports bookings that have already started. With `paid`, the bookings spend no passes. `create_groups`
         creates the missing groups that a table of people names; by default only the groups in a `team` column are created.
-        `sync` blocks the missing people whom an import created or a `sync` list named; with `adopt`, also those
-        whom any other list named. With `update=False`, existing accounts stay as they are. With `hold`, a doubtful
-        row of people waits while the other rows apply, and `held` in the result has its question.
+        `sync` blocks the missing people whom an import created or a `sync` list named; with `adopt`, also
+        those whom any other list named. With `update=False`, existing accounts stay as they are. With `hold`,
+        a doubtful row of people waits while the other rows apply, and `held` in the result has its question.
 
         A table of up to 1,000 rows and 1 MiB is imported atomically. A larger table, except one of assignments, becomes a job,
         which is validated in full and then applied in batches; `progress` is called with the job's state a few times a second.

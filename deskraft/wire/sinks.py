@@ -18,7 +18,8 @@ class SinkView(Struct, frozen=True):
 
     `troubled_since` is when the sink became unavailable. `why` is the cause, or else the error of the newest
     event that waits for a retry. `next_attempt_at` is the time of the next retry. Only a webhook has a `url`,
-    and `pending`: all events that it has yet to get. Beyond 5,000 events after the cursor, those of any type count.
+    and `pending`: all events that it has yet to get. Beyond 5,000 events after the cursor, those of any type
+    count.
     """
 
     id: str

@@ -1,7 +1,7 @@
 """Presents the booking of a person who has left as a visit that ended early.
 
-When staff free the seat, the booking's status and its event say "cancelled". The visit took place, so emails, push
-messages, the inbox, chats and calendars show it as they show an early end.
+When staff free the seat, the booking's status and its event say "cancelled". The visit took place, so emails,
+push messages, the inbox, chats and calendars show it as they show an early end.
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""Measures how fast this machine runs Python and system calls. As a script, it is a worker of `free_slow_cores`."""
+"""Measures how fast this machine runs Python and system calls. As a script, it is a worker of
+`free_slow_cores`.
+"""
 
 from __future__ import annotations
 

@@ -137,7 +137,9 @@ def take_over(tables: Tables, context: ApplyContext, user_id: str, address: str)
 
 
 def release(tables: Tables, context: ApplyContext, user_id: str, address: str) -> None:
-    """End the links that were sent to an address which a staff list is taking from the account. The caller updates the listing."""
+    """End the links that were sent to an address which a staff list is taking from the account. The caller
+    updates the listing.
+    """
     require_code(tables, user_id, address)
     settings = tables.notifications.settings.get(user_id)
     if settings is None or not address or settings.address.lower() != address.lower():
@@ -155,7 +157,9 @@ def release(tables: Tables, context: ApplyContext, user_id: str, address: str) -
 
 
 def _withdraw(tables: Tables, context: ApplyContext, settings: Notifications) -> None:
-    """Remove an account's address and end its links. The list's next address takes its place unconfirmed, and is mailed a code."""
+    """Remove an account's address and end its links. The list's next address takes its place unconfirmed, and
+    is mailed a code.
+    """
     user_id = settings.user_id
     address = settings.next_address
     was_paused = bool(settings.pause)

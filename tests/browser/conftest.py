@@ -4,9 +4,9 @@ All modules share one browser. Each module that uses `cluster` gets its own clus
 arguments for `running_cluster`. Tests that control the clock use `node`, an in-memory node with a frozen clock. `open_page`
 opens each page in an empty browser context, which earlier tests may have used (see `profiles.py`).
 
-An uncaught exception, a console error or a content security policy violation fails the test at teardown, and so does a fault
-that `watch.js` sees. Failed API requests do not, because tests provoke them with taken seats and killed nodes.
-If no Chromium starts, every test here is skipped with the reason.
+An uncaught exception, a console error or a content security policy violation fails the test at teardown, and
+so does a fault that `watch.js` sees. Failed API requests do not, because tests provoke them with taken seats
+and killed nodes. If no Chromium starts, every test here is skipped with the reason.
 """
 
 from __future__ import annotations

@@ -112,7 +112,9 @@ async ({ route = "", taps = [], shows = "" }) => {
     return [...range.getClientRects()].filter((rect) => rect.width > SLACK_PX);
   }
 
-  /** Find the words that continue on another line. Email addresses, and keys in <code>, may break anywhere. */
+  /**
+   * Find the words that continue on another line. Email addresses, and keys in <code>, may break anywhere.
+   */
   function* brokenWords(texts) {
     for (const text of texts.filter((node) => !node.parentElement.closest("code, pre"))) {
       for (const { 0: word, index } of text.data.matchAll(/\S+@\S+|[\p{L}\d]{2,}/gu)) {

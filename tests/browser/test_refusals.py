@@ -1,4 +1,6 @@
-"""Submits forms in Russian with values that only the API refuses. The page must name the value and the reason itself."""
+"""Submits forms in Russian with values that only the API refuses. The page must name the value and the reason
+itself.
+"""
 
 from __future__ import annotations
 

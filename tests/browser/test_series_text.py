@@ -54,7 +54,9 @@ MONTHS = ("янв", "фев", "мар", "апр", "мая", "июн", "июл", 
 
 
 def edited_series(rng):
-    """Return every day that a random series has had, and its days after up to two moves and some cancellations."""
+    """Return every day that a random series has had, and its days after up to two moves and some
+    cancellations.
+    """
     start = date(2027, 1, 4) + timedelta(rng.randrange(28))
     year = [start + timedelta(days) for days in range(300)]
     weeks, weekdays = (

@@ -1,7 +1,7 @@
 // Watches every page that `open_page` opens. Each fault becomes a console error, which fails the test.
 //
-// A fault is a page that is wider than its window, a refusal in the API's own words, or a required field that a submit
-// adds outside the window. test_watch.py plants each of them.
+// A fault is a page that is wider than its window, a refusal in the API's own words, or a required field that
+// a submit adds outside the window. test_watch.py plants each of them.
 (() => {
   const QUIET_MS = 50; // The page is judged when it has not changed for this long.
   const FIELD_PATH = /(?:^|[.] )[a-z_]+(?:\/\w+)*: \S|\b[a-z_]+\/\d+(?:\/\w+)*: /;
@@ -17,7 +17,8 @@
     if (scrollWidth > clientWidth + 1) report(`${location.hash} is ${scrollWidth} px wide in ${clientWidth} px`);
   }
 
-  // The English sentences of the API's refusals. The words of a receiver or a mail server come in other responses.
+  // The English sentences of the API's refusals. The words of a receiver or a mail server come in other
+  // responses.
   const apiSentences = new Set();
   const send = fetch;
   window.fetch = async (...request) => {

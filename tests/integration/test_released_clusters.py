@@ -24,7 +24,9 @@ OLDEST, *BETWEEN, NEWEST = fixtures.releases()
 
 
 def without_later_sequences(then, now):
-    """Put the earlier `SEQUENCE` in place of a higher one. A fixed desk's now follows its space's revision too."""
+    """Put the earlier `SEQUENCE` in place of a higher one. A fixed desk's now follows its space's revision
+    too.
+    """
 
     def is_raised(old, new):
         name, _, number = old.partition(":")

@@ -52,8 +52,8 @@ def assignment_view(
 ) -> AssignmentView:
     """Return the view of a fixed desk assignment. With `past`, include released dates before today.
 
-    With a reader, the view has the holder's last day, if that reader may know it. A member is promised nothing
-    beyond that day. Staff get the stored end, which holds again if the day is cleared.
+    With a reader, the view has the holder's last day, if that reader may know it. A member is promised
+    nothing beyond that day. Staff get the stored end, which holds again if the day is cleared.
     """
     store, user = state.assignments, state.accounts.users.get(assignment.user_id)
     holder = person_view(user) if user is not None and user.login_key else None

@@ -32,8 +32,8 @@ class Spending:
     def choose_unit(self, user_id: str, group_id: str, candidates: Sequence[Unit]) -> list[Unit]:
         """Return the unit of an amount that names none, or several units if staff must choose.
 
-        The first candidate applies if nothing charges the holder yet. So do desk days, if the holder can spend
-        them.
+        The first candidate applies if nothing charges the holder yet. So do desk days, if the holder can
+        spend them.
         """
         charged: set[Unit] = set().union(*self._units_of_spenders(AccountKey(user_id, group_id, "day")))
         if not charged or (candidates[0] == "day" and "day" in charged):

@@ -144,7 +144,9 @@ def _read(row: Row, name: str, today: date, overruled_day: Callable[[], int]) ->
 
 
 def _may_be(row: Row, name: str, readings: Iterable[date], day: int) -> bool:
-    """Return whether a cell has this date: in the file's order of day and month or, if that is unclear, in any."""
+    """Return whether a cell has this date: in the file's order of day and month or, if that is unclear, in
+    any.
+    """
     try:
         return row.when(name)[0] == date.fromordinal(day)
     except LineError:

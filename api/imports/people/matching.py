@@ -255,7 +255,8 @@ class Matcher:
     # --- questions that do not stop a list ---
 
     def waits_without_hold(self, identity: Identity, match: Match) -> bool:
-        """Return whether the row's question is about a leaver of another name, and about no active account's address.
+        """Return whether the row's question is about a leaver of another name, and about no active account's
+        address.
 
         A row whose address was taken waits too.
         """

@@ -145,7 +145,9 @@ class StaffList:
         self._add(ledger, row, replace(person, has_left=left, has_ended=has_ended, last_day=last_day))
 
     def _standing(self, row: Row, user: User | None = None) -> Standing:
-        """Return what the row says of the user, or else of the account that it is sure to mean. Raises `LineError`."""
+        """Return what the row says of the user, or else of the account that it is sure to mean. Raises
+        `LineError`.
+        """
 
         def overruled() -> int:
             owner = user or self.matcher.certain_match(identity_of(row), has_left=True)

@@ -41,8 +41,8 @@ def rules_with_days(
 ) -> SpaceRules:
     """Return the rules with the body's dates closed, given its hours, or restored to their usual hours.
 
-    A holiday skips a date with its own hours, unless a request names that date alone. An imported row does not count as
-    such a request, because a table of holidays is written without regard to the space.
+    A holiday skips a date with its own hours, unless a request names that date alone. An imported row does
+    not count as such a request, because a table of holidays is written without regard to the space.
     """
     named, hours = days_named(body), hours_named(body)
     if hours is None:

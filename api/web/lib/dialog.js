@@ -205,7 +205,10 @@ export const whenClosed = (box) => new Promise((done) => box.addEventListener("c
 const requiredIn = (root) =>
   findAll(root, ":required:not([type=file])").filter((field) => field.offsetParent);
 
-/** Bring the next step after a submit into view: a refused field, an error, or an empty field that was not there before. */
+/**
+ * Bring the next step after a submit into view: a refused field, an error, or an empty field that was not
+ * there before.
+ */
 function showNextStep(section, namesBefore) {
   const newField = requiredIn(section).find(({ name, value }) => !value && !namesBefore.includes(name));
   const step = find(section, "[aria-invalid=true]") ?? find(section, "[role=alert]:not(:empty)") ?? newField;
@@ -213,7 +216,10 @@ function showNextStep(section, namesBefore) {
   step?.scrollIntoView({ block: "nearest" });
 }
 
-/** Return a form's `submit` listener, which runs `work` while the form's button is busy, and then shows the next step. */
+/**
+ * Return a form's `submit` listener, which runs `work` while the form's button is busy, and then shows the
+ * next step.
+ */
 export const submitting = (work) => async (event) => {
   event.preventDefault();
   const section = event.target.closest("dialog, .card") ?? event.target; // `work` may replace the form.

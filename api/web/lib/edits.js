@@ -29,7 +29,10 @@ export function merged(loaded, edited, stored) {
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
 }
 
-/** Say `text` about a save, or that it has changed nothing if the stored record is the same `before` and `after` it. */
+/**
+ * Say `text` about a save, or that it has changed nothing if the stored record is the same `before` and
+ * `after` it.
+ */
 export function announceSave(before, after, text = translate("admin.saved")) {
   if (textOf(before) === textOf(after)) toast(translate("ui.unchanged"), { kind: "warn" });
   else toast(text);

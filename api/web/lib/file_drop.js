@@ -6,8 +6,8 @@ import { translate } from "./i18n.js";
 const UPLOAD = "M12 16V5M7.5 9L12 4.5 16.5 9M5 20h14";
 
 /**
- * Replace the chosen file by a copy without a path. Chromium reports no change when the input's path is chosen again,
- * even if the file has been corrected.
+ * Replace the chosen file by a copy without a path. Chromium reports no change when the input's path is
+ * chosen again, even if the file has been corrected.
  */
 function forgetPath(input) {
   const copies = new DataTransfer();

@@ -1,12 +1,12 @@
-// Explains an `invalid-body` problem in the page's words. The API names the value by a JSON Pointer, and gives the reason
-// only in English.
+// Explains an `invalid-body` problem in the page's words. The API names the value by a JSON Pointer, and
+// gives the reason only in English.
 
 import { find, findAll } from "./dom.js";
 import { language, translate } from "./i18n.js";
 
 /**
- * The API's reasons that a form can meet, as [name of the text, pattern]. The first match counts, and its group is the
- * text's `limit`.
+ * The API's reasons that a form can meet, as [name of the text, pattern]. The first match counts, and its
+ * group is the text's `limit`.
  * @type {[string, RegExp][]}
  */
 const REASONS = [
@@ -44,7 +44,10 @@ function fieldOf(error) {
   return fields.length === 1 ? fields[0] : null;
 }
 
-/** Name a refused value as the user knows it: an item of a list by its content, and anything else by its label. */
+/**
+ * Name a refused value as the user knows it: an item of a list by its content, and anything else by its
+ * label.
+ */
 function subjectOf(error, sent) {
   const steps = stepsOf(error);
   const valueAt = (path) => path.reduce((part, step) => part?.[step], sent);

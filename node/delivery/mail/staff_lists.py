@@ -1,4 +1,6 @@
-"""Emails that a staff list causes: notices to administrators, and the advice that replaces a password reset link."""
+"""Emails that a staff list causes: notices to administrators, and the advice that replaces a password reset
+link.
+"""
 
 from __future__ import annotations
 

@@ -4,8 +4,9 @@ A transport makes **one attempt** and returns its result. The outbox (`node/deli
 choosing events, ordering, retries, concurrency, the timeout (`DELIVERY_SECONDS`, after which the attempt is cancelled and
 counts as `Retry`), and recording results. A transport keeps no state between attempts except connections.
 
-**At least once.** After a leader change or a lost response, the same event is delivered again with the same `message_id`. A
-transport passes that id on (`webhook-id`, `Nats-Msg-Id`, `Message-ID`), so that the receiver can drop the duplicate.
+**At least once.** After a leader change or a lost response, the same event is delivered again with the same
+`message_id`. A transport passes that id on (`webhook-id`, `Nats-Msg-Id`, `Message-ID`), so that the receiver
+can drop the duplicate.
 
 **Results of an attempt:**
 

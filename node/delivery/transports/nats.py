@@ -1,9 +1,9 @@
 """The broker transport: publishes every event to a NATS JetStream stream. An event counts as delivered once the stream has stored it.
 
 - **Subject.** `<prefix>.<cluster>.<type without "deskraft.">`, such as `deskraft.demo.booking.confirmed`; the message is the CloudEvent.
-- **Deduplication.** `Nats-Msg-Id` is `<cluster>/<message id>`. Within the stream's duplicate window, JetStream drops events that
-  are resent after a leader change or a lost response. A broker outage may outlast the window; receivers then deduplicate by the
-  same id.
+- **Deduplication.** `Nats-Msg-Id` is `<cluster>/<message id>`. Within the stream's duplicate window,
+  JetStream drops events that are resent after a leader change or a lost response. A broker outage may outlast
+  the window; receivers then deduplicate by the same id.
 - **Acknowledgement.** An event is delivered when the stream has acknowledged it (PubAck), even as a dropped duplicate.
 - **The stream** is created if it is missing. An existing stream is never changed, because its limits are up to its operator. It
   is not used if it does not cover the subjects, has too short a duplicate window or sends no acknowledgements; the sink reports

@@ -2,8 +2,8 @@
 
 - 2xx is success, regardless of the body. 410 means that the endpoint is gone, so the webhook is disabled. Any other status is a
   failure and is retried. Redirects are never followed, because the receiver must not choose the next target.
-- `webhook-id` is `message_id`, the same on every attempt, so a receiver can drop duplicates. `webhook-timestamp` is the time
-  of the attempt. The signature covers both, and the exact bytes of the body.
+- `webhook-id` is `message_id`, the same on every attempt, so a receiver can drop duplicates.
+  `webhook-timestamp` is the time of the attempt. The signature covers both, and the exact bytes of the body.
 - A chat webhook gets a line of text in the chat's payload format (`chat/messages.py`), and only for events that have such a message.
 - Otherwise the body is a CloudEvent in structured mode (CloudEvents HTTP binding 1.0, section 3.2).
 - A malicious receiver can waste only one attempt: the total time and the response's headers and body are bounded, nothing is
@@ -250,7 +250,9 @@ def result_of(answer: WebhookResponse, webhook: Webhook | None = None) -> Result
 
 
 def is_wanted(webhook: Webhook, event: Event) -> bool:
-    """Return whether the event matches the webhook's types and spaces. A chat gets only events that have a message."""
+    """Return whether the event matches the webhook's types and spaces. A chat gets only events that have a
+    message.
+    """
     if webhook.chat and not has_message(event):
         return False
     if not (webhook.types or webhook.space_ids):

@@ -73,7 +73,8 @@ def _note_overruled_day(
 ) -> None:
     """Record whether an administrator's new last day, or 0, prolongs the membership beyond the list's date.
 
-    Clearing an earlier date says nothing about the list's, which it has hidden. The next list sets that again.
+    Clearing an earlier date says nothing about the list's, which it has hidden. The next list sets that
+    again.
     """
     status = tables.accounts.statuses.get(user_id)
     if status is None or (listing := status.listing) is None:
@@ -106,8 +107,7 @@ def _move(
         serve_again(tables, context, user_id)
 
 
-# --- Staff lists
-# ------------------------------------------------------------------------------------------------
+# --- Staff lists --------------------------------------------------------------------------------------------
 
 
 def is_changed_by(tables: Tables, user_id: str, leaving: Leaving) -> bool:
@@ -153,8 +153,7 @@ def follow_held_rows(tables: Tables, context: ApplyContext, user_ids: Iterable[s
             _count_down(tables, context, departure, left_ms)
 
 
-# --- The timer
-# --------------------------------------------------------------------------------------------------
+# --- The timer ----------------------------------------------------------------------------------------------
 
 
 @timer_handler(DEPARTURE_DUE)

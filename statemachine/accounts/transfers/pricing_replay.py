@@ -31,9 +31,11 @@ def pay_again(tables: Tables, context: ApplyContext, booking: Booking, old: Paym
 
 
 def _overdraw(tables: Tables, context: ApplyContext, payment: Payment, old: Payment) -> None:
-    """Draw again what a booking had drawn ahead and its new owner cannot pay, so that it stays charged or not covered.
+    """Draw again what a booking had drawn ahead and its new owner cannot pay, so that it stays charged or not
+    covered.
 
-    The advance stays with a group, or with a plan that was not handed over. Otherwise it goes to the new owner's balance, if any.
+    The advance stays with a group, or with a plan that was not handed over. Otherwise it goes to the new
+    owner's balance, if any.
     """
     transaction = Transaction(tables, context)
     drawn = next((paid for paid in old.paid if paid.lot.drawn and transaction.source_of(paid)), None)

@@ -101,7 +101,9 @@ def returning_in(tables: Tables, edit: AttendeeEdit | None) -> set[rooms.Identit
 def changes_list(
     tables: Tables, booking: Booking, invitations: Invitations, returning: set[rooms.Identity]
 ) -> bool:
-    """Return whether the invitees differ from the attendees, or a returning one has declined or has a new name."""
+    """Return whether the invitees differ from the attendees, or a returning one has declined or has a new
+    name.
+    """
     if not rooms.all_have_list(tables, (booking,), invitations):
         return True
     if not returning:

@@ -64,7 +64,8 @@ class OneTruth:
         return fixed
 
     def _held_for_leavers(self, items):
-        """A leaver's list ends at the last day, but the desk is kept for seven days more, in case of a mistake.
+        """A leaver's list ends at the last day, but the desk is kept for seven days more, in case of a
+        mistake.
 
         Only the front desk's `items` say on which later dates it is kept, and the other screens must agree.
         """

@@ -129,7 +129,9 @@ class PaidOnce:
         office.reached["used time is charged"] += any(least for least, _ in costs)
 
     def _payers(self, day, login, booking):
-        """A giver pays for a meeting that the receiver cannot, and a former company's hours stay with a booking."""
+        """A giver pays for a meeting that the receiver cannot, and a former company's hours stay with a
+        booking.
+        """
         givers = self.office.givers.get(booking["id"], [])
         return [
             login,

@@ -1,4 +1,5 @@
-"""Adds people who never leave to the model of an office, although lists and administrators say at times that they do.
+"""Adds people who never leave to the model of an office, although lists and administrators say at times that
+they do.
 
 Each of them has a fixed desk, a booking and a staff role, and lives through one story after another. A story
 is an asynchronous generator that yields whenever the next list is due. After every list, each person must

@@ -58,8 +58,8 @@ async def furnish(node: Node) -> None:
 class Coworking:
     """The furnished space with a clerk, a mail server, and a check-in deadline of `GRACE_MINUTES`.
 
-    Bella is in Execs and has passes. Her assistant Andy has neither. Dina has confirmed `LONG_ADDRESS`. Frida,
-    who has the fixed desk, leaves after `LAST_DAY`.
+    Bella is in Execs and has passes. Her assistant Andy has neither. Dina has confirmed `LONG_ADDRESS`.
+    Frida, who has the fixed desk, leaves after `LAST_DAY`.
     """
 
     def __init__(self, node: Node, open_page) -> None:

@@ -30,7 +30,9 @@ def people(size):
 
 
 def bookings(past, future, owners):
-    """Return table rows for `past` past and `future` future bookings: one per seat and day, skipping the days around today."""
+    """Return table rows for `past` past and `future` future bookings: one per seat and day, skipping the days
+    around today.
+    """
     rows = [("Место", "Начало", "Конец", "Логин", "Заметка")]
     for number in range(-past, future):
         on, hour = day(number // SEATS + (-2 if number < 0 else 2)), 8 + number % 7

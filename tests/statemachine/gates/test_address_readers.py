@@ -1,4 +1,6 @@
-"""From rules version 12 on, an address goes back only to its reader, and a listed one makes no second account."""
+"""From rules version 12 on, an address goes back only to its reader, and a listed one makes no second
+account.
+"""
 
 import pytest
 

@@ -1,4 +1,6 @@
-"""Tests of adjoining check-ins and of waiting in two spaces, where the rules differ between versions 11 and 12."""
+"""Tests of adjoining check-ins and of waiting in two spaces, where the rules differ between versions 11 and
+12.
+"""
 
 from __future__ import annotations
 

@@ -73,7 +73,10 @@ export async function askForCode() {
 /** Build the button that puts the notice away until the page, or its account screen, opens again. */
 const laterButton = () => button(translate("messages.later"), () => notice.remove(), "quiet");
 
-/** Send the code, and resolve with the settings. Resolve with null if the user leaves the address to another account. */
+/**
+ * Send the code, and resolve with the settings. Resolve with null if the user leaves the address to another
+ * account.
+ */
 export async function confirmAddress(code) {
   try {
     return await api.post(`${PATH}/confirm`, { code, take_over: false });

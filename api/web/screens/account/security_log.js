@@ -16,10 +16,16 @@ const PATH = "/api/v1/me/security-log";
 /** Format the device, IP address and identity provider of a log record or session. */
 export const originText = (each) => [each.device, each.address, each.provider].filter(Boolean).join(" · ");
 
-/** Return whether a log names a party by a generated ID, as it does accounts, and not by a name such as a space's. */
+/**
+ * Return whether a log names a party by a generated ID, as it does accounts, and not by a name such as a
+ * space's.
+ */
 export const isGeneratedId = (id) => /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
 
-/** Describe a record. In the user's `own` log, other people have no names; elsewhere only deleted accounts lack one. */
+/**
+ * Describe a record. In the user's `own` log, other people have no names; elsewhere only deleted accounts
+ * lack one.
+ */
 function title(record, isOwn = true) {
   const { what, actor, subject } = record;
   if (knows(`security.what.${what}`)) return translate(`security.what.${what}`);

@@ -112,8 +112,8 @@ async function promptForZone(zone, known, groups) {
 }
 
 /**
- * Return what a zone of the space `before` is called in the space `now`. Return null if its desks have scattered, or
- * have joined a zone that was there already.
+ * Return what a zone of the space `before` is called in the space `now`. Return null if its desks have
+ * scattered, or have joined a zone that was there already.
  */
 function nameNow(zone, before, now) {
   const ids = new Set(before.seats.filter((seat) => seat.zone === zone).map((seat) => seat.id));

@@ -38,7 +38,10 @@ export async function cancelEverything(id) {
     await api.delete(`/api/v1/spaces/${encodeURIComponent(desk.space_id)}/assignments/${desk.id}`);
 }
 
-/** Build the list of the user's fixed desks, bookings and meetings after the date in `input`, which it follows. */
+/**
+ * Build the list of the user's fixed desks, bookings and meetings after the date in `input`, which it
+ * follows.
+ */
 async function laterHoldings(who, input) {
   const [{ items: bookings }, { items: desks }] = await stillWanted(
     Promise.all([upcomingOf(who.id), desksOf(who.id)]),

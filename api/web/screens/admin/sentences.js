@@ -17,7 +17,10 @@ export const UNITS = {
   bookings: { bookings: 1 },
 };
 
-/** Convert a stored number to the largest unit that divides it evenly, or to quarter hours: 150 minutes are 2.5 hours. */
+/**
+ * Convert a stored number to the largest unit that divides it evenly, or to quarter hours: 150 minutes are
+ * 2.5 hours.
+ */
 function inUnits(stored, units) {
   const step = (unit) => (unit === "hours" && stored > units.hours ? units.hours / 4 : units[unit]);
   const [unit] = Object.keys(units)

@@ -177,7 +177,10 @@ function providerCard(each, act, warning) {
   );
 }
 
-/** Build an applicant's row. One press approves an applicant into an unused imported account, if it is preselected. */
+/**
+ * Build an applicant's row. One press approves an applicant into an unused imported account, if it is
+ * preselected.
+ */
 function applicantRow(each, act) {
   const path = `${PATH}/applicants/${each.id}`;
   const unverified = each.unverified_addresses.map((address) => t("sso.unverified", { address }));

@@ -92,7 +92,10 @@ export class TableFile {
     this.groupNames = new Map(groups.items.map(({ id, name }) => [id, name]));
   }
 
-  /** Return a row of the preview with names in place of IDs. A seat's ID stays if the file has it beside the name. */
+  /**
+   * Return a row of the preview with names in place of IDs. A seat's ID stays if the file has it beside the
+   * name.
+   */
   withNames(row, reading) {
     if (row.action === "skipped") return row; // It has the file's own cells.
     const hasIds = ["seat", "label"].every((name) => reading?.columns.some(({ field }) => field === name));

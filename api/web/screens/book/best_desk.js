@@ -46,8 +46,8 @@ function virtues(space, model, closedZones) {
  * @param {any} space
  * @param {any[]} free
  * @param {(string | undefined)[]} wantedIds
- * @param {{ seed?: number, closedZones?: string[] }} options `closedZones` are those in which only staff could book for
- *   the person.
+ * @param {{ seed?: number, closedZones?: string[] }} options `closedZones` are those in which only staff
+ * could book for the person.
  */
 export function bestDesk(space, free, wantedIds = [], { seed = deviceSeed(), closedZones = [] } = {}) {
   const byId = new Map(free.map((seat) => [seat.id, seat]));

@@ -1,7 +1,8 @@
 // Carries a visitor's press on Book across the log-in, which recreates the screen.
 //
 // The press belongs to the log-in that it has asked for, and to that visit to Book. If the new screen cannot take it, or
-// the tab leaves the page, the user is told that nothing was booked. After a single sign-on, they are asked to press again.
+// the tab leaves the page, the user is told that nothing was booked. After a single sign-on, they are asked
+// to press again.
 
 import { translate } from "../../lib/i18n.js";
 import { route } from "../../lib/route.js";
@@ -45,7 +46,10 @@ export const sayNotBooked = (place) => showMessage(notBookedText(place));
 
 export const clearNotBooked = () => removeMessage();
 
-/** Return whether a press was still open when the tab left the previous page. The user may have signed on since. */
+/**
+ * Return whether a press was still open when the tab left the previous page. The user may have signed on
+ * since.
+ */
 export const hasInterruptedPress = () => INTERRUPTED in sessionStorage;
 
 /** Report the press that was still open when the tab left the previous page. */

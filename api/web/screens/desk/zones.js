@@ -8,7 +8,10 @@ import { api } from "../../lib/requests.js";
 export const reservedZones = (space) =>
   space.zone_rules.filter(({ groups }) => groups.length).map(({ zone }) => zone);
 
-/** Resolve with the names of the zones that are closed to a member. If that is unknown, all reserved zones count. */
+/**
+ * Resolve with the names of the zones that are closed to a member. If that is unknown, all reserved zones
+ * count.
+ */
 export async function readClosedZones(space, member) {
   const reserved = reservedZones(space);
   if (!member || !reserved.length) return reserved;

@@ -59,7 +59,9 @@ export class SeatOffer {
 
   isFree = (first, last) => this.day.over(this.row, first, last) === "free";
 
-  /** Show a newly read day. `coming` is the user's later booking of the seat. Return whether any time is left. */
+  /**
+   * Show a newly read day. `coming` is the user's later booking of the seat. Return whether any time is left.
+   */
   show(day, bookings, coming) {
     this.coming = coming;
     const kept = this.isTimeChosen && this.hours && day.sameHours(this.day, this.hours);

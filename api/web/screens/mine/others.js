@@ -1,5 +1,5 @@
-// Notices when other people may have changed "My bookings": a place in line, a day that was given away, or the
-// bookings of a represented person. The user gets no event of their own for these.
+// Notices when other people may have changed "My bookings": a place in line, a day that was given away, or
+// the bookings of a represented person. The user gets no event of their own for these.
 
 import { onClock } from "../../lib/clock.js";
 import { follow } from "../../lib/event_stream.js";
@@ -48,7 +48,10 @@ export class OthersWatch {
   };
 }
 
-/** Return whether a changed place concerns `own`. A waitlist entry has rivals on other seats, and a fixed desk no hours. */
+/**
+ * Return whether a changed place concerns `own`. A waitlist entry has rivals on other seats, and a fixed desk
+ * no hours.
+ */
 function meets(own, place) {
   const isSeat = Boolean(own.position) || own.seat_id === place.seat_id;
   return own.space_id === place.space_id && isSeat && (!own.starts_at || overlaps(own, place));

@@ -1,7 +1,8 @@
 // Reads guests from typed or pasted text. It needs no DOM, so tests/web runs it under Node.
 
 const MAILBOX = /[^\s<>,;:()"']+(?:'[^\s<>,;:()"'@]+)*/;
-// A comma in place of a domain's only dot stays in the address, so that the address is refused and not cut short.
+// A comma in place of a domain's only dot stays in the address, so that the address is refused and not cut
+// short.
 const DOMAIN = /[^\s<>,;()"'.]+,\p{L}+(?![^\s<>,;()"'])|[^\s<>,;()"']+/u;
 const ADDRESS = new RegExp(`${MAILBOX.source}@(?:${DOMAIN.source})`, "u");
 const UP_TO_ADDRESS = new RegExp(`.*?${ADDRESS.source}[>)"']*|.+`, "gsu");
@@ -28,8 +29,8 @@ function namesOf(text) {
 }
 
 /**
- * Return where the names stand in rows that have run together: "before" their addresses, "after" them, or "unknown".
- * `gaps` are the texts around the addresses.
+ * Return where the names stand in rows that have run together: "before" their addresses, "after" them, or
+ * "unknown". `gaps` are the texts around the addresses.
  */
 function sideOfNames(gaps) {
   const [first, ...rest] = gaps;
@@ -40,7 +41,9 @@ function sideOfNames(gaps) {
   return hasName(last) && !isLastAlone ? "after" : "unknown";
 }
 
-/** Split text without semicolons into guests. A name is given to an address only if it is clear whose it is. */
+/**
+ * Split text without semicolons into guests. A name is given to an address only if it is clear whose it is.
+ */
 function entriesOf(text) {
   const pieces = text.split(ADDRESS_APART); // The addresses have the odd positions.
   if (pieces.length <= 3) return namesOf(text);

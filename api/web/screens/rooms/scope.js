@@ -14,7 +14,10 @@ export const scopesOf = ({ earlier, later, isDesk = false }) => [
   ...(isDesk ? [] : [["all", translate("rooms.allDates", { count: earlier + later + 1 })]]),
 ];
 
-/** Build the dropdown that selects which dates of a series to change. It starts on the date that the user has opened. */
+/**
+ * Build the dropdown that selects which dates of a series to change. It starts on the date that the user has
+ * opened.
+ */
 export function scopeField(series) {
   const select = choice(scopesOf(series), "one", { name: "scope" });
   return { node: field(translate("rooms.scope"), select), read: () => select.value };

@@ -261,7 +261,8 @@ def last_day(who: str, day: str | None, clear: bool) -> None:
     """End the membership of WHO after DATE.
 
     WHO is told. Nothing later can be booked, and no plan renews. When the day ends, the account is blocked.
-    Seven days later, its later desk bookings are cancelled and refunded, and its fixed desks end. Meetings stay.
+    Seven days later, its later desk bookings are cancelled and refunded, and its fixed desks end. Meetings
+    stay.
 
     \b
     Examples:
@@ -284,7 +285,9 @@ def last_day(who: str, day: str | None, clear: bool) -> None:
 
 
 async def _later_holdings(client: Client, user_id: str, day: str) -> list[str]:
-    """Describe the user's fixed desks, bookings and meetings after the last day, as far as the caller may read them."""
+    """Describe the user's fixed desks, bookings and meetings after the last day, as far as the caller may
+    read them.
+    """
     lines = []
     with suppress(Refused):
         for desk in await client.assignments.mine(user_id=user_id):
