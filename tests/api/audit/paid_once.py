@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from datetime import date, datetime
-from itertools import product
+from itertools import chain, combinations_with_replacement, product
 
 from tests.api.audit.actions import PAID_ELSEWHERE
 from tests.api.audit.office import (
@@ -112,11 +112,12 @@ class PaidOnce:
         owned = [(login, booking) for login, own in bookings.items() for booking in own]
         charged = {login: rows.get(login, {}).get(f"charged_{unit}s", 0) for login in office.people}
         costs = [self._cost(day, unit, login, booking) for login, booking in owned]
+        payers = [self._payers(day, login, booking) for login, booking in owned]
         misfits = []
-        for payers in product(*(self._payers(day, login, booking) for login, booking in owned)):
+        for shares in product(*map(_ways_to_share, payers, costs)):
             misfits.append([])
             for login, amount in charged.items():
-                own = [cost for payer, cost in zip(payers, costs, strict=True) if payer == login]
+                own = [cost for payer, cost in chain(*shares) if payer == login]
                 add_up = (lambda amounts: max(amounts, default=0)) if unit == "day" else sum
                 least, most = add_up(cost[0] for cost in own), add_up(cost[1] for cost in own)
                 if not least - ROUNDING <= amount <= most + ROUNDING:
@@ -296,6 +297,14 @@ class PaidOnce:
             )
             self.months[first] = total, rows
             first = _last_of_month(first) + DAY
+
+
+def _ways_to_share(payers, cost):
+    """Return each way to split a booking's hours among its payers. A receiver pays for added hours."""
+    least, most = cost
+    parts = max(1, int(most)) if len(payers) > 1 else 1
+    part = least / parts, most / parts
+    return [[(payer, part) for payer in chosen] for chosen in combinations_with_replacement(payers, parts)]
 
 
 def _days_of_fees(row):
