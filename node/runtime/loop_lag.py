@@ -13,7 +13,7 @@ from collections import deque
 
 from deskraft.node.runtime.timers import until_next
 
-EVERY_SECONDS = 0.02
+EVERY_SECONDS = 0.01
 IDLE_SECONDS = 0.5
 IDLE_CPU_SHARE = 0.05
 # Notable bounds: 20 ms is the budget of a garbage collection, 50 ms the leader's heartbeat interval, 400 ms the election timeout.

@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 import time
 
-from deskraft.node.runtime.loop_lag import BUCKETS_SECONDS, EVERY_SECONDS, LoopLag
+from deskraft.node.runtime.loop_lag import BUCKETS_SECONDS, LoopLag
 
 
 async def test_blocked_event_loop_is_recorded_as_lag() -> None:
     lag = LoopLag()
     lag.start()
-    time.sleep(EVERY_SECONDS + 0.05)  # noqa: ASYNC251 - Block the event loop on purpose.
+    time.sleep(0.06)  # noqa: ASYNC251 - Block the event loop on purpose.
     await asyncio.sleep(0.005)
     lag.stop()
     above = sum(
@@ -20,7 +20,7 @@ async def test_blocked_event_loop_is_recorded_as_lag() -> None:
     assert above == 1
     assert lag.total_seconds >= 0.04
     seen = sum(lag.buckets)
-    await asyncio.sleep(3 * EVERY_SECONDS)
+    await asyncio.sleep(0.03)
     assert sum(lag.buckets) == seen, "it has been stopped"
 
 

@@ -62,7 +62,7 @@ def test_read_response_from_before_restart_is_ignored() -> None:
 
 
 def _unproven(core: Core) -> None:
-    def request(on_index: Callable[[int], None], *_: object) -> None:
+    def request(on_index: Callable[[int], None], _applied: bool, _now: float) -> None:
         on_index(core.guard.commit_index if core.guard.leading else -1)
 
     core.leader_reads.request = request  # type: ignore[method-assign,assignment]

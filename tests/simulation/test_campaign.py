@@ -34,7 +34,7 @@ ROOT = Path(__file__).resolve().parents[2]
 def _leader_reads_unproven(node: SimNode) -> None:
     assert node.core is not None
     core = node.core
-    core.leader_reads.request = lambda on_index, *_: on_index(  # type: ignore[method-assign]
+    core.leader_reads.request = lambda on_index, own_term_applied, now: on_index(  # type: ignore[method-assign]
         core.guard.commit_index if core.guard.leading else -1
     )
 

@@ -323,7 +323,7 @@ def reads_without_index(node: SimNode) -> None:
 def leader_reads_unproven(node: SimNode) -> None:
     """Plant a defect: a leader serves reads at its commit index without confirming its leadership with a quorum."""
     core = core_of(node)
-    core.leader_reads.request = lambda on_index, *_: on_index(  # type: ignore[method-assign]  # plants the defect
+    core.leader_reads.request = lambda on_index, own_term_applied, now: on_index(  # type: ignore[method-assign]  # plants the defect
         core.guard.commit_index if core.guard.leading else -1
     )
 

@@ -109,7 +109,7 @@ def in_sight_after_stepping_down(core: Core) -> None:
 def reads_without_proof(core: Core) -> None:
     """Disable safeguard G8, so that a leader serves reads without confirming its leadership with a quorum."""
 
-    def request(on_index: Callable[[int], None], *_: object) -> None:
+    def request(on_index: Callable[[int], None], _own_term_applied: bool, _now: float) -> None:
         on_index(core.guard.commit_index if core.guard.leading else -1)
 
     core.leader_reads.request = request  # type: ignore[method-assign,assignment]
@@ -119,13 +119,11 @@ def reads_join_the_round_under_way(core: Core) -> None:
     """Weaken safeguard G8, so that a read joins a ReadIndex round that began before the read arrived."""
     reads, guarded = core.leader_reads, core.leader_reads.request
 
-    def request(
-        on_index: Callable[[int], None], own_term_applied: bool, now: float, witness: str | None = None
-    ) -> None:
+    def request(on_index: Callable[[int], None], own_term_applied: bool, now: float) -> None:
         if reads._under_way:
             reads._under_way[-1].readers.append(on_index)
         else:
-            guarded(on_index, own_term_applied, now, witness)
+            guarded(on_index, own_term_applied, now)
 
     reads.request = request  # type: ignore[method-assign]
 
@@ -134,11 +132,11 @@ def any_question_is_a_majority(core: Core) -> None:
     """Weaken safeguard G8, so that the leader treats any read request in its own term as confirmation by a quorum."""
     guarded = core.leader_reads.on_request
 
-    def on_request(peer_id: str, message: m.ReadRequest, own_term_applied: bool, now: float) -> None:
+    def on_request(peer_id: str, message: m.ReadRequest, own_term_applied: bool, now: float) -> bool:
         if own_term_applied and message.term == core.guard.term:
             core._send(peer_id, m.ReadAnswer(message.request, core.guard.commit_index))
-        else:
-            guarded(peer_id, message, own_term_applied, now)
+            return True
+        return guarded(peer_id, message, own_term_applied, now)
 
     core.leader_reads.on_request = on_request  # type: ignore[method-assign]  # plants the defect
 

@@ -54,7 +54,6 @@ class DrivenNode(SimNode):
 
     def _start(self) -> None:
         self._is_idle = self._turn_waits = self._charges = False
-        self._is_scheduled = False  # False before the first tick, and during a tick.
         self._postponed_at = 0.0
         self._linger = Linger(self._runnable_seconds)
         super()._start()
@@ -69,12 +68,11 @@ class DrivenNode(SimNode):
 
     def _tick_in(self, seconds: float, *, idle: bool) -> None:
         self._timer += 1
-        self._is_scheduled = True
         self._is_idle, timer = idle, self._timer
         self._later(seconds, lambda: self._tick() if timer == self._timer else None)
 
     def _tick(self) -> None:
-        self._is_scheduled = False
+        self._is_idle = False
         if self._keepalive.is_due(self._timeline.now):
             assert self.core is not None
             for peer_id in self.core.guard.engine.shown():
@@ -102,16 +100,13 @@ class DrivenNode(SimNode):
 
     def turned(self, applied: bool) -> None:
         super().turned(applied)
-        if self.core is None or not self._is_scheduled:
+        if self.core is None or not self._is_idle:
             return
         if not self.core.is_idle():
-            if self._is_idle:
-                self._tick_soon(self.core)
+            self._tick_soon(self.core)
             return
         self._keepalive.turned_idle(self._timeline.now)
-        if not self._is_idle:
-            self._tick_in(IDLE_TICK_SECONDS, idle=True)
-        elif not self.core.guard.leading:
+        if not self.core.guard.leading:
             self._postpone_tick()
 
     def receive(self, peer_id: str, payload: bytes) -> None:

@@ -196,13 +196,6 @@ class SimNode(VirtualMember):
             else:
                 self.pipeline.turn()
 
-    def request_read_index(self) -> None:
-        """Start the core's new reads without a turn, as `Member.read_index` does. A paused member waits."""
-        if self.pipeline is not None and self._timeline.now >= self.paused_until:
-            self.pipeline.request_read_index()
-        else:
-            self.turn()
-
     def _long_turn(self, pipeline: Pipeline) -> None:
         """Run a turn that takes `next_turn_takes` seconds: threads keep running, and outgoing effects wait until the turn ends."""
         world = self.world

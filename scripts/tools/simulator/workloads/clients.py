@@ -361,4 +361,4 @@ class Clients:
 
         node.reads[token] = check
         node.core.read(token)
-        world.at(0.0, node.request_read_index)
+        world.at(0.0, node.turn)
