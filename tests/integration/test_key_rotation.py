@@ -70,7 +70,8 @@ async def test_keys_and_service_accounts_survive_secret_changes(tmp_path: Path) 
         secret.write_text("o" * 40)
         (tmp_path / "recovery").write_text(recovery.text)
         await run(
-            f"cluster restore {tmp_path}/all.backup --config {tmp_path}/cluster.yml --identity {tmp_path}/recovery"
+            f"cluster restore {tmp_path}/all.backup --config {tmp_path}/cluster.yml "
+            f"--identity {tmp_path}/recovery --keep-access"
         )
         receiver.received.clear()
         for node in cluster:

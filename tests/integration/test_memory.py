@@ -43,16 +43,16 @@ KEPT_MEGABYTES = 20
 LEDGER = "/api/v1/admin/passes/ledger"
 
 # The node freezes after every collection, as it does when they are slow, and counts its objects at a signal.
-# A busy machine may take any time for an export.
+# A busy machine may take any time for an export or a report.
 NODE = """
 import gc, signal, sys
 from pathlib import Path
 from deskraft.api.core import spreadsheet, xlsx
-from deskraft.api.core.routing import dispatcher
+from deskraft.api.core.transport.deadlines import Deadlines
 from deskraft.node.runtime import garbage_collector
 garbage_collector.FREEZE_ABOVE_SECONDS = -1
 spreadsheet.MAX_EXPORT_SECONDS = 600
-dispatcher.Deadlines = lambda _, kind=dispatcher.Deadlines: kind(600)
+Deadlines.__init__ = lambda self, _, create=Deadlines.__init__: create(self, 600)
 xlsx.MAX_ROWS_IN_MEMORY = {in_memory}
 def count_blocks(*_):
     gc.collect()

@@ -107,7 +107,9 @@ async def test_recover_command_can_skip_log_entry_that_crashes_every_node(tmp_pa
             assert len([each async for each in script_client.history()]) == len(before)
         with pytest.raises(Refused) as refused:
             await ada.book("hq", "A13", start, key="poison")
-        assert (refused.value.status, refused.value.code) == (409, "skipped")
+        # The old release took another fingerprint of the request, so the retry is refused as another one.
+        expected = (422, "key-reused") if released else (409, "skipped")
+        assert (refused.value.status, refused.value.code) == expected
         await ada.book("hq", "A4", start)
         await ada.login(ADMIN_LOGIN, ADMIN_PASSWORD)
         records = (await ada.people.audit_page(limit=100)).items

@@ -16,6 +16,7 @@ from deskraft.node.archive.indexer import INDEX_NAME, Indexer
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Personal, Redaction, Row, chained
 from deskraft.statemachine.archive.store import ArchivedCount, ArchiveMark
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
@@ -23,7 +24,7 @@ from scripts.tools.benchmarks.history.chain import PER_DAY, bookings, today
 
 USAGE_DAYS = 36  # Average number of archived days for which the state keeps quota usage.
 
-_facts_of = attrgetter(*Facts.__struct_fields__)
+_facts_of = attrgetter(*(name for name in Facts.__struct_fields__ if name in Booking.__struct_fields__))
 
 
 class Past(Struct):
