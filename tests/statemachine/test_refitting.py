@@ -287,12 +287,26 @@ def _carry_out(
         revise(world, windows, policy=Policy(live_bookings=hour))
 
 
+def _has_seat_from_waitlist(world: World, waiter) -> bool:
+    """The waitlist gives nobody a second seat for the same time."""
+    bookings = world.state.bookings
+    return any(
+        (booking.user_id, booking.status) == (waiter.user_id, "confirmed")
+        and booking.start_cell < waiter.end_cell
+        and waiter.want.start_cell < booking.end_cell
+        and any(step.kind == "promoted" for step in bookings.history_of(booking))
+        for booking in bookings.by_id.values()
+    )
+
+
 def _nobody_waits_in_vain(world: World, passed_over: set[str]) -> None:
     state = world.state
     rules = rules_of(state, "hq")
     for waiter in line_of(state, "hq"):
         if _is_over_quota(world, waiter, rules.policy.live_bookings):
             passed_over.add(waiter.id)
+        if _has_seat_from_waitlist(world, waiter):
+            continue
         if is_fit(waiter, state.spaces.by_id["hq"]) and waiter.id not in passed_over:
             seats = (
                 [waiter.want.seat_id]
