@@ -39,6 +39,7 @@ class PaidOnce:
         self.flat = defaultdict(set)
         self.blocked = defaultdict(set)
         self.holders = defaultdict(set)
+        self.fixed_desks = []  # Every form that a fixed desk has had, also one that ended before it began.
         self.was_in_company = set()
         self.observed_on = FIRST_DAY
         self.leavers = {}  # The last days of the people whose seven days are running.
@@ -58,6 +59,7 @@ class PaidOnce:
         for day, desk in product(dates, office.fixed_desks()):
             if is_assigned(desk, day):
                 self.holders[day, desk["seat_id"]].add(desk["id"])
+        self.fixed_desks += [desk for desk in office.fixed_desks() if desk not in self.fixed_desks]
         self.was_in_company.update(login for login in office.people if office.is_in(login, COMPANY))
 
     def check(self):
@@ -192,8 +194,8 @@ class PaidOnce:
         office, broken = self.office, self.office.disrupted.get(day, ())
         if not broken:
             return False
-        desks = office.fixed_desks() + office.read("spaces/hq/assignments?when=past")["items"]
-        seats = {desk["seat_id"] for desk in desks if holder_of(desk) == login and is_assigned(desk, day)}
+        desks = [desk for desk in self.fixed_desks if holder_of(desk) == login]
+        seats = {desk["seat_id"] for desk in desks if is_assigned(desk, day)}
         seats.update(step["seat_id"] for step in office.read(f"bookings/{booking['id']}/history")["items"])
         return not seats.isdisjoint(broken)
 
