@@ -89,11 +89,13 @@ async def test_watchdog_extends_timeout_while_applying_log_entry_makes_progress(
 
     bitten = threading.Event()
     monkeypatch.setattr(watchdog, "progress", progress_at_each_poll)
-    slow = replace(
-        REGISTERED[BookSeat], apply=lambda _, context, *__: bitten.wait(10.0) and context.refuse("past")
-    )
-    monkeypatch.setitem(REGISTERED, BookSeat, slow)
-    Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
+
+    def slow_rule(_, context, *__):
+        # The watchdog starts only here, so that it sees no progress of the entry's earlier steps.
+        Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
+        return bitten.wait(10.0) and context.refuse("past")
+
+    monkeypatch.setitem(REGISTERED, BookSeat, replace(REGISTERED[BookSeat], apply=slow_rule))
     world.book()
     position = f"{world.state.index}.0"
     assert f"while applying entry {position} (the command BookSeat of user ann)" in ends[0]
