@@ -179,13 +179,13 @@ class PaidOnce:
         start, end = span_of(booking)
         cancelled_at = datetime.fromisoformat(booking["cancelled_at"])
         steps = self.office.read(f"bookings/{booking['id']}/history")["items"]
+        kinds = {step["kind"] for step in steps}
         is_free = (
             cancelled_at >= end  # A leaver's desks are cancelled afterwards.
             or cancelled_at == datetime.fromisoformat(booking["created_at"])
             or (cancelled_at - start <= HOUR and steps[-1]["by_user_id"] != booking["user_id"])
-            or any(
-                step["kind"] == "promoted" for step in steps
-            )  # A late promotion is free until its check-in.
+            or "promoted" in kinds  # A late promotion is free until its check-in.
+            or kinds - {"cancelled", "reinstated"} == {"requested"}  # The booking was never approved.
         )
         return 0 if is_free else 1 if unit == "day" else (cancelled_at - start) // HOUR
 
