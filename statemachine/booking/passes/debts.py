@@ -6,11 +6,14 @@ Passes, Month's end, the previews and a booking's terms all ask here.
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterator
+from itertools import chain
 from typing import NamedTuple
 
+from deskraft.statemachine.accounts.departures.dates import is_held
 from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.booking.passes import advances, plans
-from deskraft.statemachine.booking.passes.model import AccountKey, PassAccount
+from deskraft.statemachine.booking.passes.model import AccountKey, Paid, PassAccount
 from deskraft.statemachine.booking.passes.units import UNITS, is_per_date
 from deskraft.statemachine.booking.repricing.rules import falls_to_receiver, is_waived
 from deskraft.statemachine.store.tables import Tables
@@ -20,22 +23,30 @@ class Debts(NamedTuple):
     """An account's advances by date.
 
     `drawn_ahead` is what the plan will pay as it renews, or what a flat rate or a last day will refund.
-    Once a leaver is blocked, their later desks are in neither field, as they are in no report.
+    Once a leaver is blocked, their later desks are in neither field of their own account.
     """
 
     drawn_ahead: Counter[int]
     not_covered: Counter[int]
 
 
+class _Draw(NamedTuple):
+    """Passes that a booking has drawn ahead, with their position in its payment."""
+
+    booking_id: str
+    position: int
+    paid: Paid
+
+
 def debts_of(tables: Tables, account: PassAccount) -> Debts:
     """Return what will become of an account's advances."""
     advanced = Counter({advance.day: advance.amount for advance in account.advances})
     debts = _split(tables, account, advanced)
-    if not (debts.not_covered and tables.bookings.to_reprice):
+    if not debts.not_covered:
         return debts
-    waived = _waived(tables, account) & advanced
-    promised, not_covered = _split(tables, account, advanced - waived)
-    return Debts(promised + waived, not_covered)
+    refunds = _coming_refunds(tables, account) & advanced
+    promised, not_covered = _split(tables, account, advanced - refunds)
+    return Debts(promised + refunds, not_covered)
 
 
 def is_covered(tables: Tables, account: PassAccount, day: int) -> bool:
@@ -79,25 +90,44 @@ def _will_be_freed(tables: Tables, key: AccountKey, day: int) -> bool:
     )
 
 
-def _waived(tables: Tables, account: PassAccount) -> Counter[int]:
-    """Return, by date, what bookings have drawn on the account that their start will refund."""
+def _coming_refunds(tables: Tables, account: PassAccount) -> Counter[int]:
+    """Return, by date, what bookings have drawn on the account that will be refunded."""
+    charges: dict[object, Paid] = {}
+    for booking_id, position, paid in chain(_waived(tables, account), _held(tables, account)):
+        # Several bookings may share the line of a desk day.
+        charges[paid.line if is_per_date(paid.key.unit) else (booking_id, position)] = paid
+    refunds: Counter[int] = Counter()
+    for paid in charges.values():
+        refunds[paid.day] += paid.lot.amount
+    return refunds
+
+
+def _waived(tables: Tables, account: PassAccount) -> Iterator[_Draw]:
+    """Yield the draws on the account that their booking's start will refund."""
     passes, user_id = tables.passes, account.key.user_id
     is_leaving = user_id in tables.departures.by_user  # Others' bookings may then be refunded too.
     candidates = passes.payments_of.get(user_id, {}) if user_id and not is_leaving else passes.payments
     verdicts: dict[tuple[str, str, str], bool] = {}
-    charges: dict[object, tuple[int, int]] = {}
     for booking_id in tables.bookings.to_reprice.keys() & candidates.keys():
         booking = tables.bookings.by_id[booking_id]
         seat = booking.user_id, booking.space_id, booking.seat_id
-        for position, paid in enumerate(passes.payments[booking_id].paid):
-            if paid.lot.drawn and paid.account_number == account.number and booking.status in LIVE:
-                if seat not in verdicts:
-                    verdicts[seat] = is_waived(tables, booking)
-                if verdicts[seat] or falls_to_receiver(tables, booking, paid):
-                    # Several bookings may share the line of a desk day.
-                    charge = paid.line if is_per_date(paid.key.unit) else (booking_id, position)
-                    charges[charge] = paid.day, paid.lot.amount
-    waived: Counter[int] = Counter()
-    for day, amount in charges.values():
-        waived[day] += amount
-    return waived
+        for draw in _draws(tables, account, booking_id) if booking.status in LIVE else ():
+            if seat not in verdicts:
+                verdicts[seat] = is_waived(tables, booking)
+            if verdicts[seat] or falls_to_receiver(tables, booking, draw.paid):
+                yield draw
+
+
+def _held(tables: Tables, account: PassAccount) -> Iterator[_Draw]:
+    """Yield the draws on a group's account for blocked leavers' later desks, which will be freed."""
+    for user_id in tables.departures.holding if account.key.group_id else ():
+        for booking_id in tables.passes.payments_of.get(user_id, ()):
+            for draw in _draws(tables, account, booking_id):
+                if is_held(tables, tables.bookings.by_id[booking_id]):
+                    yield draw
+
+
+def _draws(tables: Tables, account: PassAccount, booking_id: str) -> Iterator[_Draw]:
+    for position, paid in enumerate(tables.passes.payments[booking_id].paid):
+        if paid.lot.drawn and paid.account_number == account.number:
+            yield _Draw(booking_id, position, paid)

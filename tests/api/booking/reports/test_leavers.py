@@ -8,7 +8,7 @@ from tests.api.support.imports import assert_valid_state
 from tests.api.support.invoices import PLAN, balances, billed
 from tests.api.support.leavers import open_office
 from tests.api.support.passes import ROOM, change_space
-from tests.api.support.paths import HQ, PASSES, USERS
+from tests.api.support.paths import GROUPS, HQ, PASSES, USERS
 
 REPORTS = "/api/v1/admin/reports"
 
@@ -149,6 +149,26 @@ async def test_passes_and_months_end_agree_that_a_leaver_owes_a_meeting_and_no_d
         await office.go_to(days, 12)
         assert (await debts(office, "day"), await debts(office, "room_hour")) == ({}, {"alice": 2})
         assert await balances(office, "drawn_ahead", "room_hour") == {}
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+async def test_group_owes_a_colleagues_desk_and_not_a_blocked_leavers(office, is_deleted):
+    await office.grant(4, group_id="team", **PLAN, renews_on=office.day(5))
+    for seat in "A1", "A2":  # Both desks share one desk day.
+        await office.book(20, seat=seat)
+    await office.book(20, seat="A3", token=office.bob)
+    await office.post(f"{PASSES}/stop-plan", {"group_id": "team", "unit": "day"}, status=201)
+    if is_deleted:
+        await office.post(
+            f"{PASSES}/corrections",
+            {"group_id": "team", "unit": "day", "amount": -4, "reason": "Left"},
+            status=201,
+        )
+        assert (await office.node.delete(f"{GROUPS}/team", office.admin)).ok
+    await office.set_last_day(1)
+    for days, owed in (0, 2), (3, 1), (12, 1):
+        await office.go_to(days, 12)
+        assert (await billed(office, 20, 20, "day"))["Team"] == (0, owed)
 
 
 @pytest.mark.parametrize(("action", "body"), [("block", None), ("last-day", {"last_day": "2026-11-24"})])
