@@ -30,7 +30,7 @@ def drawable(transaction: Transaction, account: PassAccount, user_id: str, days:
     for day in days:
         if day in later_days and not (lots and lots[-1].covers(day)):
             month = _later_month(transaction, plan, day)
-            lots.append(replace(month, amount=remaining(transaction, account, month)))
+            lots.append(replace(month, amount=remaining(transaction, account, month, day)))
     return [lot for lot in lots if lot.amount > 0]
 
 
@@ -71,10 +71,11 @@ def _begun_month(account: PassAccount, drawn: Lot) -> PlanMonth | None:
     return next((month for month in account.months if (month.first_day, month.last_day) == dates), None)
 
 
-def remaining(transaction: Transaction, account: PassAccount, drawn: Lot) -> int:
-    """Return what is left of the month of a drawn lot. The amount is negative if some passes are not covered."""
+def remaining(transaction: Transaction, account: PassAccount, drawn: Lot, day: int) -> int:
+    """Return what is left for a date of a drawn lot's month. It is negative if passes are not covered."""
     transaction.context.work += MONTH_WORK // 2
-    advanced = advances.total(account, drawn.valid_from, drawn.valid_until)
+    owed = transaction.open_advances(account, drawn.valid_from, drawn.valid_until, day)
+    advanced = sum(advance.amount for advance in owed)
     plan = advances.running_plan(transaction.tables, account)
     if plan is not None and drawn.valid_from >= plan.renews_on:
         return plan.amount - advanced
@@ -85,7 +86,7 @@ def remaining(transaction: Transaction, account: PassAccount, drawn: Lot) -> int
 def not_covered(transaction: Transaction, paid: Paid) -> int:
     """Return the amount that is not covered in the month of these passes, for all bookings together."""
     account = transaction.source_of(paid) if paid.lot.drawn else None
-    return 0 if account is None else max(0, -remaining(transaction, account, paid.lot))
+    return 0 if account is None else max(0, -remaining(transaction, account, paid.lot, paid.day))
 
 
 def spend(transaction: Transaction, account: PassAccount, paid: Paid, facts: dict[str, Any]) -> Paid:
@@ -98,18 +99,19 @@ def spend(transaction: Transaction, account: PassAccount, paid: Paid, facts: dic
     paid = replace(paid, line=transaction.lines[-1].number)
     begun = _begun_month(account, paid.lot)
     if begun is not None:
-        transaction.pay_advances(account, begun)
+        owed = transaction.open_advances(account, begun.first_day, begun.last_day, paid.day)
+        transaction.pay_advances(account, begun, owed)
     return paid
 
 
 def repay(transaction: Transaction, paid: Paid, facts: dict[str, Any]) -> Lot:
-    """Refund drawn passes against their month's advances: their own date's first, and then the latest.
+    """Refund drawn passes against their month's open advances: their own date's first, and then the latest.
 
     Return the rest, which the month has paid for since it began, as a lot of that month.
     """
     account = transaction.open(transaction.tables.passes.key_of_source(paid))
     lot = paid.lot
-    owed = advances.between(account, lot.valid_from, lot.valid_until)
+    owed = transaction.open_advances(account, lot.valid_from, lot.valid_until, paid.day)
     transaction.context.work += MONTH_WORK + len(owed) // 2
     amount = min(lot.amount, sum(advance.amount for advance in owed))
     begun = _begun_month(account, lot)

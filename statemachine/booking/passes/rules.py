@@ -332,7 +332,10 @@ def _pay_uncovered(transaction: Transaction, key: AccountKey, lot: Lot) -> PassA
     """Let the month of a corrected lot pay for its dates that were not covered. Return the account."""
     account = transaction.open(key)
     month = next((month for month in account.months if month.lot.identity == lot.identity), None)
-    return account if month is None else transaction.pay_advances(account, month)
+    if month is None:
+        return account
+    owed = transaction.open_advances(account, month.first_day, month.last_day)
+    return transaction.pay_advances(account, month, owed)
 
 
 def _credit(

@@ -19,7 +19,8 @@ def take_back(transaction: Transaction, payment: Payment, refund: Paid, source: 
         return None
     if refund.lot.drawn:
         refund = months.up_to_date(transaction, refund)
-        available = months.remaining(transaction, account, refund.lot) + _most(source.not_covered, refund)
+        remaining = months.remaining(transaction, account, refund.lot, refund.day)
+        available = remaining + _most(source.not_covered, refund)
     else:
         if refund.lot.expires_ms <= source.expires_at_ms - EXACT_UNDO_MS:
             # These passes expired as soon as they were refunded, so their expiry is reversed too.

@@ -405,3 +405,24 @@ def test_undo_refunds_what_a_pending_move_no_longer_needs_from_rules_version_10(
     move(world, "second", 9)
     assert world.do(RestoreBooking(on_day(world, "first", 1)), scope="ann", session="s-ann").ok
     assert world.state.passes.accounts[hours].balance == balance
+
+
+@pytest.mark.parametrize(("version", "owed"), [(11, 0), (12, 60)])
+def test_refund_leaves_a_finished_months_debt_from_rules_version_12(version: int, owed: int) -> None:
+    """Today is 15 January, and the plan's next month lasts from 20 January until 19 February."""
+    world, hours = premises_at(version), ANN._replace(unit="desk_hour")
+    assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
+    plan = StartPlan(hours, Lot(120, TODAY + 4, world.now_ms + 5 * DAY_MS), 20, 0, pays_for="own-month")
+    for command in (
+        plan,
+        BookFor("ann", "", "", on_day(world, "paid", 7)),
+        BookFor("ann", "", "", on_day(world, "owed", 14)),
+        replace(plan, lot=replace(plan.lot, amount=60)),
+    ):
+        assert world.admin(command).ok
+    world.now_ms += 6 * DAY_MS
+    move(world, "paid", 25)
+    world.now_ms += 12 * DAY_MS
+    assert world.do(CancelBooking("paid"), scope="ann", session="s-ann").ok
+    account = world.state.passes.accounts[hours]
+    assert (sum(advance.amount for advance in account.advances), account.balance) == (owed, owed)

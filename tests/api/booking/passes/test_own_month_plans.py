@@ -8,6 +8,7 @@ import pytest
 
 from scripts.tools.small_limits import limited
 from tests.api.conftest import expect_problem
+from tests.api.support.invoices import billed
 from tests.api.support.passes import close_day
 from tests.api.support.paths import BOOKINGS, PASSES
 
@@ -353,3 +354,34 @@ async def test_later_pack_pays_for_a_booking_that_is_not_covered_only_when_it_is
     await act(sold, "cancel", booking)
     assert "not_covered" not in await sold.get(f"{await sold.book(APRIL, slots=4)}/refund", sold.admin)
     assert await sold.totals("balance", "not_covered") == [10, 0]
+
+
+@pytest.fixture
+async def moved_to_april(hourly):
+    """From 11 March, the plan pays one hour, which moves to 6 April. An hour of 30 March is not covered."""
+    await hourly.grant(2, **PLAN, renews_on=hourly.day(10))
+    paid, _ = await hourly.book(12), await hourly.book(29)
+    await hourly.grant(1, **PLAN)
+    await hourly.go_to(11, 9)
+    await hourly.post(f"{paid}/move", {"starts_at": hourly.place(APRIL + 5)["starts_at"]}, hourly.alice)
+    return paid
+
+
+@pytest.mark.parametrize(("today", "owed"), [(APRIL - 1, 0), (APRIL, 1)])
+async def test_refund_pays_what_is_not_covered_until_that_month_is_finished(
+    hourly, moved_to_april, today, owed
+):
+    await hourly.go_to(today, 22)
+    await act(hourly, "cancel", moved_to_april)
+    assert await billed(hourly, 0, APRIL - 1) == {"alice": (1, owed)}
+    assert await left(hourly, APRIL + 5) == [owed]
+
+
+async def test_correction_and_undo_leave_a_finished_months_debt(hourly, moved_to_april):
+    await hourly.go_to(APRIL + 1, 9)
+    assert (await correct(hourly, 2, applies_to="month")).ok
+    await act(hourly, "cancel", moved_to_april)
+    await act(hourly, "restore", moved_to_april)
+    assert await billed(hourly, 0, APRIL - 1) == {"alice": (1, 1)}
+    assert await billed(hourly, APRIL, MAY) == {"alice": (1, 0)}
+    assert await left(hourly, APRIL + 5) == [2]
