@@ -77,7 +77,7 @@ def promise_everything(_tables, _account, advanced):
 @pytest.mark.parametrize(
     ("owner", "name", "defect", "violation"),
     [
-        (months, "remaining", lambda _, account, __: account.plan.amount, "left-differs"),
+        (months, "remaining", lambda _, account, *__: account.plan.amount, "left-differs"),
         (months, "repay", lambda _, paid, __: paid.lot, "balance-differs"),
         (months, "move_advance", lambda *_: None, "unbalanced"),
         (Transaction, "begin_month", lambda _, account, __: account, "balance-differs"),
