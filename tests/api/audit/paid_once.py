@@ -180,10 +180,14 @@ class PaidOnce:
         cancelled_at = datetime.fromisoformat(booking["cancelled_at"])
         steps = self.office.read(f"bookings/{booking['id']}/history")["items"]
         kinds = {step["kind"] for step in steps}
+        created_at = datetime.fromisoformat(booking["created_at"])
         is_free = (
             cancelled_at >= end  # A leaver's desks are cancelled afterwards.
-            or cancelled_at == datetime.fromisoformat(booking["created_at"])
-            or (cancelled_at - start <= HOUR and steps[-1]["by_user_id"] != booking["user_id"])
+            or cancelled_at == created_at
+            or (
+                cancelled_at - max(start, created_at) <= HOUR
+                and steps[-1]["by_user_id"] != booking["user_id"]
+            )
             or "promoted" in kinds  # A late promotion is free until its check-in.
             or kinds - {"cancelled", "reinstated"} == {"requested"}  # The booking was never approved.
         )

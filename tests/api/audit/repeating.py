@@ -87,7 +87,10 @@ def _excused_now(office, file):
     if file.kind == "fixed desks":  # A fixed desk that never began leaves no record.
         desks = office.fixed_desks() + office.read("spaces/hq/assignments?when=past")["items"]
         if (file.logins[0], str(file.day)) not in {(holder_of(desk), desk["from"]) for desk in desks}:
-            return set(file.logins)
+            seat_id = file.body["csv"].splitlines()[1].partition(",")[0]
+            holders = {holder_of(desk) for desk in office.fixed_desks() if desk["seat_id"] == seat_id}
+            succeeded = {login for login in holders if office.profile(login).get("last_day")}
+            return {*file.logins, *succeeded}
     return set()
 
 
