@@ -5,13 +5,13 @@
 // to. If the type is unknown, a method counts as missing when no interface of the old browser has it.
 // A name that is followed by `?.` is a feature test, and is not reported.
 
-import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, relative } from "node:path";
+import * as ts from "typescript/ast";
+import { API } from "typescript/sync";
 
 const require = createRequire(import.meta.url);
 const compat = require("@mdn/browser-compat-data");
-const ts = require("typescript");
 const { oldestBrowsers } = require("../package.json");
 
 const ROOT = dirname(import.meta.dirname);
@@ -20,6 +20,7 @@ const PERMITTED = new Set([
   compat.javascript.builtins.Map.groupBy, // older_browsers.js adds it.
   compat.api.Scheduler.postTask, // Only reached through `scheduler?.`.
   compat.api.WakeLock.request, // Only reached through `wakeLock?.`.
+  compat.api.WakeLockSentinel.release, // Only called on a lock that was granted.
   // The page offers passkeys only where these exist.
   compat.api.PublicKeyCredential.parseCreationOptionsFromJSON_static,
   compat.api.PublicKeyCredential.parseRequestOptionsFromJSON_static,
@@ -63,7 +64,10 @@ function ownerOf(declaration) {
 /** Return the built-in features that an identifier may refer to. */
 function featuresOf(identifier, program) {
   const { text: name, parent } = identifier;
-  const declaration = program.getTypeChecker().getSymbolAtLocation(identifier)?.declarations?.[0];
+  const declaration = program
+    .getProject()
+    .checker.getSymbolAtLocation(identifier)
+    ?.declarations[0]?.resolve();
   if (declaration && !program.isSourceFileDefaultLibrary(declaration.getSourceFile())) return [];
   const isMember = ts.isPropertyAccessExpression(parent) && parent.name === identifier;
   const use = isMember ? parent : identifier;
@@ -81,17 +85,18 @@ function featuresOf(identifier, program) {
 }
 
 function identifiersOf(node, identifiers = []) {
+  if (ts.isTypeNode(node)) return identifiers; // The types of JSDoc comments join the tree.
   if (ts.isIdentifier(node)) identifiers.push(node);
   node.forEachChild((child) => void identifiersOf(child, identifiers));
   return identifiers;
 }
 
-const settings = JSON.parse(readFileSync(`${ROOT}/tsconfig.json`, "utf8"));
+using api = new API();
+const settings = require("../tsconfig.json");
 settings.compilerOptions.lib.push("esnext");
-const config = ts.parseJsonConfigFileContent(settings, ts.sys, ROOT);
+const config = api.parseJsonConfigFileContent(settings, { configDirectory: ROOT });
 const paths = process.argv.length > 2 ? process.argv.slice(2) : config.fileNames;
-const program = ts.createProgram(paths, config.options);
-program.getTypeChecker(); // This links each node to its parent.
+const program = api.createProgram(paths, config.options);
 const identifiers = paths.flatMap((path) => identifiersOf(program.getSourceFile(path)));
 // The page's own methods, which an object of unknown type may have.
 const ownNames = new Set(

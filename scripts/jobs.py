@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
-from environment import ROOT, node_command
+from environment import ROOT
 
 STOP_SECONDS = 10.0
 
@@ -117,7 +117,7 @@ class NodeTests(Job):
     """A run of Node.js's test runner on the files that match `pattern`. It fails if it finds no test."""
 
     def __init__(self, name: str, pattern: str, folder: Path) -> None:
-        super().__init__(name, node_command("--test", "--test-reporter=tap", pattern), folder)
+        super().__init__(name, ["node", "--test", "--test-reporter=tap", pattern], folder)
 
     def _read_results(self) -> None:
         if self.status is None:

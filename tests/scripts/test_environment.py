@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import os
 import platform
 import subprocess
 import sys
+import sysconfig
 from pathlib import Path
 
 import pytest
@@ -50,6 +52,34 @@ def test_failed_step_prints_its_whole_log(capfd):
     assert capfd.readouterr() == ("» installing a\n", "Collecting a\nno route to the index\n")
 
 
+def fake_venv(folder, monkeypatch, version):
+    """Make a `.venv` of this version of Python, whose pip fails to install the packages."""
+    python = folder / "python"
+    python.write_text(f'#!/bin/sh\necho "pip (python {version})"\ncase "$*" in *run.txt*) exit 1 ;; esac\n')
+    python.chmod(0o755)
+    monkeypatch.setattr(environment, "VENV", folder)
+    monkeypatch.setattr(environment, "PYTHON", python)
+    monkeypatch.setattr(environment, "STAMP", folder / "stamp")
+
+
+@pytest.mark.parametrize(
+    ("version", "is_replaced"), [("3.11", True), (sysconfig.get_python_version(), False)]
+)
+def test_venv_of_another_python_is_replaced(version, is_replaced, tmp_path, monkeypatch):
+    fake_venv(tmp_path, monkeypatch, version)
+    steps = []
+    monkeypatch.setattr(environment, "run_step", lambda title, *_: steps.append(title))
+    environment.ensure()
+    assert ("making .venv" in steps) == is_replaced
+
+
+def test_missing_npm_names_the_required_node(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    required = json.loads((ROOT / "package.json").read_text())["engines"]["node"].removeprefix(">=")
+    with pytest.raises(SetupError, match=f"Node.js {required} or newer"):
+        environment.ensure_node_modules()
+
+
 @pytest.mark.parametrize(
     ("system", "machine", "lacks_wheels"),
     [("Darwin", "x86_64", True), ("Darwin", "arm64", False), ("Linux", "x86_64", False)],
@@ -57,11 +87,7 @@ def test_failed_step_prints_its_whole_log(capfd):
 def test_missing_wheels_are_named_before_installing(
     system, machine, lacks_wheels, tmp_path, monkeypatch, capfd
 ):
-    python = tmp_path / "python"
-    python.write_text('#!/bin/sh\ncase "$*" in *run.txt*) exit 1 ;; esac\n')
-    python.chmod(0o755)
-    monkeypatch.setattr(environment, "PYTHON", python)
-    monkeypatch.setattr(environment, "STAMP", tmp_path / "stamp")
+    fake_venv(tmp_path, monkeypatch, sysconfig.get_python_version())
     monkeypatch.setattr(platform, "system", lambda: system)
     monkeypatch.setattr(platform, "machine", lambda: machine)
     with pytest.raises(SetupError) as failure:

@@ -149,6 +149,7 @@ export function dialog({
   });
   // The pointerdown target. A text selection that ends outside the dialog must not count as an outside click, and
   // neither must a repeat of the tap that has opened the dialog.
+  /** @type {EventTarget | null} */
   let pressed = null;
   box.addEventListener("pointerdown", (event) => {
     pressed = isSecondTap() ? null : event.target;

@@ -22,6 +22,7 @@ const followers = new Set();
 const resets = new Listeners();
 const reopened = new Listeners();
 let place = sessionStorage.getItem(PLACE) || ""; // the last event ID, stored so that the stream resumes after a reload
+/** @type {AbortController | null} */
 let running = null;
 let asked = []; // the event types that the open stream requested
 let restarting = false;
@@ -169,7 +170,7 @@ async function run(control) {
  */
 async function* messages(reader, alive) {
   const decoder = new TextDecoder();
-  for (let rest = ""; ; ) {
+  for (let rest = ""; ;) {
     const { value, done } = await received(reader.read());
     if (done) return;
     alive();

@@ -102,6 +102,7 @@ export class Viewport {
   }
 
   followFingers() {
+    /** @type {{clientX: number, clientY: number, span: number} | null} */
     let last = null;
     const pinch = (event) => {
       const [a, b] = event.touches;
@@ -122,6 +123,7 @@ export class Viewport {
   }
 
   followMouse(pans) {
+    /** @type {PointerEvent | null} */
     let last = null;
     this.drawing.addEventListener("pointerdown", (event) => {
       last = event.pointerType === "mouse" && this.zoom > 1 && pans(event) ? event : null;

@@ -33,7 +33,7 @@ async function content(reload) {
 
 async function subscribe(manager, before, key) {
   await before?.unsubscribe(); // the old subscription may use a different server key
-  let made = null;
+  let made;
   try {
     made = await manager.subscribe({ userVisibleOnly: true, applicationServerKey: key });
   } catch {

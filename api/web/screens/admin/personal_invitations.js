@@ -31,7 +31,7 @@ export async function invitePeople(userIds = null, byMail = true) {
   const invitations = [];
   let skipped = [];
   try {
-    for (let remaining = 1; remaining; ) {
+    for (let remaining = 1; remaining;) {
       const body = { user_ids: userIds, by_mail: byMail, language: apiLanguage() };
       const response = await api.post("/api/v1/admin/invitations/people", body);
       invitations.push(...response.items);

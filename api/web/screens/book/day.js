@@ -268,6 +268,7 @@ export class Day {
 
   /** Return the longest run of slots within the range for which the user can book the seat, as {first, last}, or null. */
   longestGap(row, first, last) {
+    /** @type {{first: number, last: number} | null} */
     let best = null;
     for (let [from, at] = [first, first]; at <= last; at += 1) {
       if (this.state(row, at) !== "free") from = at + 1;

@@ -135,7 +135,7 @@ export async function assign({ space, date }, person = null) {
  * if the user cancels the prompt.
  */
 async function send(space, terms) {
-  for (let consent = takeConsent(terms) ?? {}; consent; ) {
+  for (let consent = takeConsent(terms) ?? {}; consent;) {
     try {
       return await api.post(pathOf({ space_id: space.id }), { ...terms, ...consent });
     } catch (problem) {

@@ -35,6 +35,7 @@ export async function placeFields(space, date, before, extraSeats = []) {
   const showDay = async () => {
     const next = new Day(space, (await readSlots(space, date.value)).body);
     if (next.date !== date.value) return;
+    /** @type {{first: number, last: number} | null} */
     let kept = null;
     if (hours) kept = next.sameHours(day, hours);
     else if (before) kept = next.between(clock(before.starts_at), clock(before.ends_at));

@@ -94,7 +94,7 @@ export class Timeline {
     const { day } = this;
     const { seat } = day.rows[row];
     const cells = [];
-    for (let column = 0; column < day.slots.length; ) {
+    for (let column = 0; column < day.slots.length;) {
       const start = day.slots[column];
       const meeting = this.meetingAt(row, column);
       const last = meeting ? day.columns(meeting)[1] : column;

@@ -25,6 +25,7 @@ export function todayCards(week) {
     (booking) => isCheckInOpen(booking) || (booking.checked_in && week.askedToCheckIn.has(booking.id)),
   );
   const day = days.find(({ date }) => date === today(timezone));
+  /** @type {any} */
   let fixed = null;
   if (week.isWanted && day) {
     const desk = day.bookings.find((booking) => !roomOf(booking));

@@ -125,6 +125,7 @@ export default {
     /** @type {any} */
     const guide = { held: null, draft: newDraft(), list: null, setup: null };
     guide.noteStep = (step) => note("admin/setup", { space: guide.held.id, step });
+    /** @type {{close?: () => void} | null} */
     let step = null;
     const draw = async (at) => {
       guide.setup = await api.get("/api/v1/admin/setup");
