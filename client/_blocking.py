@@ -14,17 +14,13 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar
-
-P = ParamSpec("P")
-R = TypeVar("R")
-T = TypeVar("T")
+from typing import Any, Concatenate, Protocol
 
 
 class Run(Protocol):
     """A callable that runs a coroutine on the blocking client's event loop and waits for the result."""
 
-    def __call__(self, work: Coroutine[Any, Any, T], /) -> T:
+    def __call__[T](self, work: Coroutine[Any, Any, T], /) -> T:
         """Return the coroutine's result, or raise its exception."""
         ...
 
@@ -37,7 +33,9 @@ class Blocking:
         self.run = run
 
 
-def call(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]) -> Callable[Concatenate[Any, P], R]:
+def call[**P, R](
+    method: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]],
+) -> Callable[Concatenate[Any, P], R]:
     """Wrap an asynchronous method as a blocking method. The wrapper is a plain function, so `help` and `inspect` show its parameters."""
 
     @functools.wraps(method)
@@ -48,7 +46,7 @@ def call(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]) -> Calla
     return blocking
 
 
-def items(
+def items[**P, T](
     method: Callable[Concatenate[Any, P], AsyncIterator[T]],
 ) -> Callable[Concatenate[Any, P], Iterator[T]]:
     """Wrap an asynchronous generator method as a blocking generator that fetches each item on demand."""
@@ -68,5 +66,5 @@ def items(
 _END: Any = object()
 
 
-async def _next(items: AsyncIterator[T]) -> T:
+async def _next[T](items: AsyncIterator[T]) -> T:
     return await anext(items, _END)

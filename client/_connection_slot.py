@@ -40,7 +40,7 @@ class ConnectionQueue:
         try:
             async with asyncio.timeout(seconds):
                 await turn
-        except (TimeoutError, asyncio.CancelledError):
+        except TimeoutError, asyncio.CancelledError:
             self._timely.pop(turn, None)
             self._late.pop(turn, None)
             if not turn.cancelled() and turn.result():  # The connection came at the same moment.

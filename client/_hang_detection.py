@@ -187,7 +187,7 @@ class HangDetector:
             async with self._session.get(f"{url}/livez", allow_redirects=False) as response:
                 self._nodes[url].note_round_trip(started_at)
                 return response.status < 500  # A proxy sends 5xx for a node that is down.
-        except (aiohttp.ClientError, TimeoutError, OSError):
+        except aiohttp.ClientError, TimeoutError, OSError:
             return False
 
 

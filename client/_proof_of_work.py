@@ -5,14 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from hashlib import sha256
-from typing import TypeVar
 
 from deskraft.client.errors import Refused
 
 MAX_BITS = 24  # The highest difficulty that a node can require.
 TRIES_PER_TURN = 2_000
-
-T = TypeVar("T")
 
 
 async def solve(challenge: str, bits: int) -> str:
@@ -25,7 +22,7 @@ async def solve(challenge: str, bits: int) -> str:
     return f"{challenge}:{number}"
 
 
-async def proven(send: Callable[[dict[str, str]], Awaitable[T]], body: dict[str, str]) -> T:
+async def proven[T](send: Callable[[dict[str, str]], Awaitable[T]], body: dict[str, str]) -> T:
     """Send the request body; if the server requires a proof of work, solve it and send the body again."""
     try:
         return await send(body)

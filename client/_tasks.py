@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine, Iterable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-async def gather_or_cancel(calls: Iterable[Coroutine[None, None, T]]) -> list[T]:
+async def gather_or_cancel[T](calls: Iterable[Coroutine[None, None, T]]) -> list[T]:
     """Return the results in order. Unlike `asyncio.gather`, end the other calls before raising the first error."""
     tasks = [asyncio.create_task(call) for call in calls]
     try:

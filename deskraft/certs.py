@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 import click
 
 from deskraft.client.cli import context, terminal
-from deskraft.client.cli.context import AnyCommand
 from deskraft.wire.expiries import NEW_AUTHORITY_PAGE, RENEWAL_PAGE
 
 if TYPE_CHECKING:
@@ -21,10 +20,8 @@ DEFAULT_DAYS, MAX_DAYS = 397, 825  # Duplicated from `node.config.authority`, wh
 
 _LOOPBACK = ("127.0.0.1", "::1")
 
-T = TypeVar("T")
 
-
-def _with_folder(command: AnyCommand) -> AnyCommand:
+def _with_folder[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     command = click.option(
         "--days",
         type=click.IntRange(1, MAX_DAYS),
@@ -194,7 +191,7 @@ def _issued_by(folder: Path, make: Callable[[Authority], list[Issued]]) -> list[
     return made
 
 
-def _done(make: Callable[[], T]) -> T:
+def _done[T](make: Callable[[], T]) -> T:
     from deskraft.node.config.authority import AuthorityError
 
     try:

@@ -10,12 +10,9 @@ import errno
 import threading
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def on_daemon_thread(
+def on_daemon_thread[T](
     task: Callable[[], T], abandoned: Callable[[T], object] = lambda _: None
 ) -> asyncio.Future[T]:
     """Start `task` on a new daemon thread, and return the future of its result. The caller must bound the number of calls.

@@ -75,7 +75,7 @@ async def run(member: Host, driver: Driver, bootstrap: Bootstrap | None, every_s
                 session_id="",
                 timeout_seconds=every_seconds,
             )
-        except (UnavailableError, OutcomeUnknownError, OverloadedError):
+        except UnavailableError, OutcomeUnknownError, OverloadedError:
             return False
         log.info("%s outcome=%s", line, outcome.code)
         return outcome.ok

@@ -25,4 +25,4 @@ class Pause(NamedTuple):
 
 
 Work = OnJournal | OnThread | Pause
-Sequence = Generator[Work, Any, None]
+Sequence = Generator[Work, Any]

@@ -101,7 +101,7 @@ def own_zone(name: str) -> ZoneInfo:
     """Return a zone from this node's time zone database. Raises UnknownZoneError."""
     try:
         zone = ZoneInfo.no_cache(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         raise UnknownZoneError(name) from None
     timezone_release(
         name

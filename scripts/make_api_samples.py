@@ -41,7 +41,6 @@ DATE = "2030-12-02"
 WIDTH = 118
 MAX_ATTEMPTS = 8
 MAX_SHOWN_LINES = 24  # Non-JSON response bodies are truncated to this many lines.
-REASONS = {422: "Unprocessable Entity"}  # From 3.13 on, Python has another phrase for this status.
 SHOWN_HEADERS = (
     "Allow", "Content-Type", "Deskraft-Index", "ETag", "Link", "Location", "Retry-After", "WWW-Authenticate",
 )  # fmt: skip
@@ -324,7 +323,7 @@ def _request(method: str, url: str, path: str, headers: dict[str, str], data: st
 
 
 def _format_response(answer: aiohttp.ClientResponse, text: str, parsed: Any) -> str:
-    lines = [f"HTTP/1.1 {answer.status} {REASONS.get(answer.status, answer.reason)}"]
+    lines = [f"HTTP/1.1 {answer.status} {answer.reason}"]
     lines += [f"{name}: {answer.headers[name]}" for name in SHOWN_HEADERS if name in answer.headers]
     lines += [_cut_token(f"Set-Cookie: {each}") for each in answer.headers.getall("Set-Cookie", ())]
     if parsed is not None and "openapi" in parsed:

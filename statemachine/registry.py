@@ -7,7 +7,7 @@ of commands.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import Any, Concatenate
 
 from msgspec import Struct
 
@@ -17,11 +17,10 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.store.tables import Tables
 
-C = TypeVar("C", bound=Struct)
-P = ParamSpec("P")  # A rule's optional extra arguments, which other rules may pass when they call it.
-Apply = Callable[Concatenate[Tables, ApplyContext, Envelope, C, P], Outcome]
+# `P` stands for a rule's optional extra arguments, which other rules may pass when they call it.
+type Apply[C: Struct, **P] = Callable[Concatenate[Tables, ApplyContext, Envelope, C, P], Outcome]
 # The arguments are the tables, the user id and the command.
-StepUpCondition = Callable[[Tables, str, C], bool]
+type StepUpCondition[C: Struct] = Callable[[Tables, str, C], bool]
 Places = Callable[[Any], Iterable[BookSeat]]  # Returns the seats and times that a command requests.
 Fire = Callable[[Tables, ApplyContext, str], None]  # The string is the timer's subject without its prefix.
 OnSkip = Callable[[Tables, str], None]  # The string is the timer's subject without its prefix.
@@ -53,7 +52,7 @@ class Rule(Struct, frozen=True, kw_only=True):
 REGISTERED: dict[type, Rule] = {}  # Complete only after `dispatch` has been imported.
 
 
-def rule(
+def rule[C: Struct, **P](
     command: type[C],
     *,
     session: bool = True,

@@ -28,7 +28,7 @@ def _works(thread: threading.Thread, descriptors: dict[threading.Thread, int]) -
         if thread not in descriptors:
             descriptors[thread] = os.open(f"/proc/self/task/{thread.native_id}/stat", os.O_RDONLY)
         return b") S " not in os.pread(descriptors[thread], 64, 0)
-    except (FileNotFoundError, ProcessLookupError):  # The thread has ended.
+    except FileNotFoundError, ProcessLookupError:  # The thread has ended.
         return False
 
 

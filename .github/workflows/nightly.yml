@@ -17,7 +17,7 @@ jobs:
     # Both tiers take up to 40 minutes and the nightly run 180. The rest is for fixed parts that overrun.
     timeout-minutes: 300
     container:
-      image: python:3.11-trixie
+      image: python:3.15-trixie
       # The disk faults mount file systems, and the packet faults make network namespaces.
       options: --shm-size=1g --init --privileged
     steps:
@@ -25,6 +25,9 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0  # Some tests run the code of earlier commits.
+      - uses: actions/setup-node@v6
+        with:
+          node-version-file: package.json
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # The scripts install the other programs that the tests run. This one would become a workstation's system logger.
       - run: apt-get update && apt-get install --yes --no-install-recommends rsyslog-gnutls

@@ -110,7 +110,7 @@ class FailureRecorder:
             log.warning(
                 "event=failures-perhaps-unrecorded count=%d", sum(failure.count for failure in failures)
             )
-        except (UnavailableError, OverloadedError):
+        except UnavailableError, OverloadedError:
             for failure in failures:
                 self.note(failure)
 

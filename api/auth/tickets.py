@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import hashlib
-from typing import TypeVar
 
 from msgspec import Struct, msgpack
 
@@ -86,9 +85,6 @@ class TrialResult(Ticket, frozen=True):
     error: str = ""
 
 
-T = TypeVar("T", bound=Ticket)
-
-
 def write(services: Services, ticket: Ticket) -> str:
     """Encrypt the ticket and encode it as text for a cookie or a URL."""
     return _text(
@@ -96,7 +92,7 @@ def write(services: Services, ticket: Ticket) -> str:
     )
 
 
-def read(services: Services, text: str, kind: type[T]) -> T | None:
+def read[T: Ticket](services: Services, text: str, kind: type[T]) -> T | None:
     """Decrypt a ticket. Return None if it is forged, expired or not of the type `kind`. Raises `ApiError`."""
     try:
         plain = decrypt(

@@ -25,7 +25,6 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import TypeVar
 
 import msgspec
 from msgspec import Struct
@@ -38,8 +37,6 @@ from deskraft.statemachine.accounts.audit.model import NoteAct
 from deskraft.statemachine.state import State
 
 audit = logging.getLogger("deskraft.audit")
-
-V = TypeVar("V", bound=Struct)
 
 
 class RecordedTarget(Struct, frozen=True, omit_defaults=True):
@@ -66,7 +63,7 @@ class RecordedAction:
     subject: str
 
 
-async def once(
+async def once[V: Struct](
     context: RequestContext,
     body: Body,
     act: RecordedAction,
@@ -112,7 +109,9 @@ async def noted(
         raise ApiError(outcome.code)
 
 
-async def _ended(context: RequestContext, act: RecordedAction, view: V, done_key: str, kind: type[V]) -> V:
+async def _ended[V: Struct](
+    context: RequestContext, act: RecordedAction, view: V, done_key: str, kind: type[V]
+) -> V:
     """Write the action's completion record and return the response. If several attempts with the same key complete, the first record wins."""
     keyed = context.idempotency_key() is not None
     detail = msgspec.json.encode(view).decode()
@@ -130,7 +129,9 @@ async def _ended(context: RequestContext, act: RecordedAction, view: V, done_key
     return (_recorded_response(state, context, done_key, kind) if keyed else None) or view
 
 
-def _recorded_response(state: State, context: RequestContext, done_key: str, kind: type[V]) -> V | None:
+def _recorded_response[V: Struct](
+    state: State, context: RequestContext, done_key: str, kind: type[V]
+) -> V | None:
     """Return the response stored in the action's completion record, or None if there is no such record."""
     completion = state.outcome_of(context.identity().user_id, done_key)
     record = None if completion is None else state.audit.at(completion.index, completion.position)

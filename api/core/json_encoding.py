@@ -7,11 +7,9 @@ would write "Z" and six decimals.
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Self, TypeVar, cast
+from typing import Self, cast
 
 import msgspec
-
-View = TypeVar("View")
 
 
 class WrittenInstant(datetime):
@@ -40,6 +38,6 @@ encode = _encoder.encode
 encode_lines = _encoder.encode_lines  # Encodes one JSON value per line.
 
 
-def pre_encoded(view: View) -> View:
+def pre_encoded[View](view: View) -> View:
     """Encode an item of a long list in advance. The result is only usable by `encode`, which copies its bytes."""
     return cast("View", msgspec.Raw(encode(view)))

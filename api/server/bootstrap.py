@@ -86,7 +86,7 @@ async def bootstrap_cluster(
                     f"the cluster cannot be bootstrapped from this cluster.yml: {outcome.code}"
                 )
             log.info("event=birth outcome=%s index=%d", outcome.code, outcome.index)
-        except (UnavailableError, OutcomeUnknownError, OverloadedError):
+        except UnavailableError, OutcomeUnknownError, OverloadedError:
             # There is no leader yet, or the leader has just changed. The loop retries until the outcome is known.
             pass
         if not replica.state.bootstrapped:

@@ -350,5 +350,5 @@ async def _request(session: aiohttp.ClientSession, url: str) -> ClusterStatus | 
         return f"{reason}: check peer_tls.ca_file in --config, or set SSL_CERT_FILE"
     except (aiohttp.ClientError, OSError) as error:
         return f"no connection ({type(error).__name__})"
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except msgspec.DecodeError, UnicodeDecodeError:
         return "this is not a Deskraft node"

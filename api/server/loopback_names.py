@@ -63,7 +63,7 @@ async def _ips_of(host: str) -> list[str]:
     try:
         async with asyncio.timeout(LOOK_UP_SECONDS):
             infos = await Resolver().look_up(Query(host, None))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return []
     return [ip_of(address) for *_, address in infos]
 

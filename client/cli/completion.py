@@ -53,7 +53,7 @@ class Known(_Text):
 
         try:
             completions = asyncio.run(asyncio.wait_for(self._found(ctx, incomplete), COMPLETE_SECONDS))
-        except (DeskraftError, LoginsError, TimeoutError, OSError, click.ClickException):
+        except DeskraftError, LoginsError, TimeoutError, OSError, click.ClickException:
             return []  # Stay silent: an error message would appear in the middle of the user's command line.
         return [CompletionItem(value, help=message) for value, message in completions]
 

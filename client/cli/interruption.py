@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec
 
 import click
 
@@ -14,17 +13,15 @@ from deskraft.client.cli import context, terminal
 _OUTCOME = "deskraft.outcome"
 _UNCHANGED = "Nothing was changed."
 
-Arguments = ParamSpec("Arguments")
 
-
-def reported(command: Callable[Arguments, None]) -> Callable[Arguments, None]:
+def reported[**Arguments](command: Callable[Arguments, None]) -> Callable[Arguments, None]:
     """Make a command print its last `note` after Ctrl-C or a declined question, and exit with status 1."""
 
     @wraps(command)
     def run(*args: Arguments.args, **kwargs: Arguments.kwargs) -> None:
         try:
             command(*args, **kwargs)
-        except (KeyboardInterrupt, click.Abort):
+        except KeyboardInterrupt, click.Abort:
             terminal.echo(f"\nAborted. {outcome()}", err=True)
             sys.exit(context.EXIT_REFUSED)
 

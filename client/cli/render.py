@@ -78,7 +78,7 @@ def local(instant: datetime, timezone: str | None) -> datetime:
         return instant
     try:
         return instant.astimezone(ZoneInfo(timezone))
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         return instant
 
 

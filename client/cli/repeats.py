@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import click
 
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from deskraft.client.models import EarlierWrite
     from deskraft.wire.bookings import WrittenBookingView
 
-T = TypeVar("T")
 
 _UNKNOWN_NAME = "deskraft.unknown_name"
 
@@ -71,7 +70,7 @@ async def earlier_booking(client: Client) -> WrittenBookingView | None:
     return None if write is None else write.booking
 
 
-async def unless_done(client: Client, work: Callable[[Client], Awaitable[T]]) -> T:
+async def unless_done[T](client: Client, work: Callable[[Client], Awaitable[T]]) -> T:
     """Run `work`. Raise `AlreadyDone` if it fails only because an earlier attempt has made its write."""
     try:
         return await work(client)

@@ -295,7 +295,7 @@ def _time_ahead_seconds(url: str) -> int:
     try:
         with direct.open(f"{url}/api/v1/cluster/verdict", timeout=1) as response:
             return msgspec.json.decode(response.read(), type=VerdictView).time_ahead_seconds
-    except (OSError, http.client.HTTPException, msgspec.DecodeError):
+    except OSError, http.client.HTTPException, msgspec.DecodeError:
         return 0  # The user may have killed this node.
 
 

@@ -48,5 +48,5 @@ async def _is_node(session: aiohttp.ClientSession, api: str) -> bool:
     try:
         async with session.get(f"http://{api}/livez", allow_redirects=False) as response:
             return "Deskraft-Index" in response.headers
-    except (aiohttp.ClientError, OSError, ValueError):
+    except aiohttp.ClientError, OSError, ValueError:
         return False

@@ -99,7 +99,7 @@ def batches_of(bookings: Iterable[tuple[Booking | Facts, str]]) -> Iterator[Batc
             starts, seat_ids, *rest = zip(*rows[at : at + BATCH_ROWS], strict=True)
             seat_indexes = {seat_id: position for position, seat_id in enumerate(dict.fromkeys(seat_ids))}
             seats = [seat_indexes[seat_id] for seat_id in seat_ids]
-            yield Batch(*kind, list(seat_indexes), *map(array, _TYPES, (starts, seats, *rest)))
+            yield Batch(*kind, list(seat_indexes), *map(array, _TYPES, (starts, seats, *rest), strict=True))
 
 
 def pack(batch: Batch) -> bytes:
@@ -113,7 +113,7 @@ def unpack(data: bytes) -> Batch:
     if data[:4] != _crc(body := data[4:]):
         raise ValueError("its checksum is wrong")
     space_id, status, seat_ids, *columns = msgpack.decode(body)
-    return Batch(space_id, status, seat_ids, *map(array, _TYPES, columns))
+    return Batch(space_id, status, seat_ids, *map(array, _TYPES, columns, strict=True))
 
 
 def _crc(body: bytes) -> bytes:

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from deskraft.node.errors import UnavailableError
 
@@ -14,8 +13,6 @@ from deskraft.node.errors import UnavailableError
 MAX_READS = 256
 
 CALLER = ContextVar("caller", default="")  # The user on whose behalf the current task reads.
-
-T = TypeVar("T")
 
 
 @dataclass(slots=True)
@@ -31,7 +28,7 @@ class FairQueue:
         self._lines: dict[str, _Line] = {}
         self._reads = 0
 
-    async def take(self, read: Callable[[], Awaitable[T]]) -> T:
+    async def take[T](self, read: Callable[[], Awaitable[T]]) -> T:
         """Run `read` after the current CALLER's earlier reads. Raise UnavailableError if too many reads are in progress."""
         caller = CALLER.get()
         line = self._lines.get(caller) or _Line()

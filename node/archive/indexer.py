@@ -7,7 +7,6 @@ import sqlite3
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 
 from deskraft.node.archive import segments
 from deskraft.node.archive.index import Index, OtherFormatError, remove
@@ -21,7 +20,6 @@ MIN_FREE_BYTES = 64 << 20  # Indexing stops below this much free space, which is
 # Segment and disk errors, which do not mean that the index is damaged.
 _NOT_OF_THE_INDEX = (StorageError, OSError)
 
-T = TypeVar("T")
 log = logging.getLogger("deskraft.archive")
 
 
@@ -124,7 +122,7 @@ class Indexer:
                     )
                 index.add(indexed_rows, rows)
                 indexed_rows, rolling_hash = span.stop, view.hashes[segment + 1]
-        except (StorageError, OSError):
+        except StorageError, OSError:
             index.commit(indexed_rows, rolling_hash, min(index.redactions, view.redaction.serial))
             raise
         index.commit(indexed_rows, rolling_hash, min(index.redactions, view.redaction.serial))
@@ -156,7 +154,7 @@ class Indexer:
                 log.warning("%s is damaged: %s", INDEX_NAME, error)
                 self._doubted = index
 
-    def search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
+    def search[T](self, view: ArchiveView, query: Callable[[Index], T]) -> T:
         """Run `query` on the index, from any thread. Raise StorageError if the index is damaged or being rebuilt."""
         index = self._usable(view)
         if index is None or index.rows < view.rows:

@@ -10,7 +10,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from contextvars import ContextVar
 from threading import Event
 from time import perf_counter
-from typing import TypeVar
 
 SLICE_SECONDS = 0.0003
 REST_SECONDS = 0.0007
@@ -18,13 +17,12 @@ REST_SECONDS = 0.0007
 SHORT_REST_SECONDS = 0.00005
 FEW_ITEMS = 16  # Collections up to this size are never paced.
 
-T = TypeVar("T")
 _REST = ContextVar[Callable[[], float]]("paced", default=lambda: 0.0)
 # The event is never set. `time.sleep` fails under libfaketime, which the chaos tests use.
 sleep = Event().wait
 
 
-def run_paced(
+def run_paced[T](
     task: Callable[[], T], when: Callable[[], bool] = lambda: True, rest_seconds: float = REST_SECONDS
 ) -> T:
     """Run `task` with pacing enabled; do not call this on the event loop. Each `paced` loop pauses only if `when()` is true at its start."""
@@ -35,13 +33,13 @@ def run_paced(
         _REST.reset(token)
 
 
-def paced(items: Collection[T]) -> Iterable[T]:
+def paced[T](items: Collection[T]) -> Iterable[T]:
     """Return an iterable over `items` that, inside `run_paced`, pauses after each time slice."""
     seconds = _REST.get()() if len(items) > FEW_ITEMS else 0.0
     return _with_rests(items, seconds) if seconds else items
 
 
-def _with_rests(items: Iterable[T], seconds: float) -> Iterator[T]:
+def _with_rests[T](items: Iterable[T], seconds: float) -> Iterator[T]:
     rest_at = perf_counter() + SLICE_SECONDS
     for item in items:
         yield item

@@ -13,7 +13,7 @@ from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import cache, cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from deskraft.node.archive import segments
 from deskraft.node.archive.columns import Batch
@@ -50,7 +50,6 @@ BUSY_ENTRIES_PER_SECOND = 10  # Indexing is paced when the log grows at least th
 REDACT_EVERY_MS = 10 * 60_000
 CHECK_EVERY_MS = 10 * 60_000  # The interval at which the index is compared with one segment.
 
-T = TypeVar("T")
 Ranges = Mapping[str, tuple[int, int]]  # A half-open range of cells for each space id.
 log = logging.getLogger("deskraft.archive")
 
@@ -176,7 +175,7 @@ class ArchiveReader:
             self._step = asyncio.create_task(step(self._indexer))
         return self._step
 
-    async def _on(self, threads: ThreadPoolExecutor, task: Callable[[], T]) -> T:
+    async def _on[T](self, threads: ThreadPoolExecutor, task: Callable[[], T]) -> T:
         if self._closed:
             raise UnavailableError("this node has closed its archive")
         try:
@@ -188,14 +187,14 @@ class ArchiveReader:
                 why = f"{error}. {segments.last_resort(error.segment)}"
             raise ArchiveUnavailableError(f"this node cannot read its archive now: {why}") from None
 
-    async def _read(self, task: Callable[[], T]) -> T:
+    async def _read[T](self, task: Callable[[], T]) -> T:
         """Run a read for an API request through the fair queue.
 
         Indexing and backups bypass the queue: they run one task at a time anyway, and must not be rejected because of request load.
         """
         return await self._turns.take(lambda: self._on(self._readers, task))
 
-    async def _search(self, view: ArchiveView, query: Callable[[Index], T]) -> T:
+    async def _search[T](self, view: ArchiveView, query: Callable[[Index], T]) -> T:
         """Run a query once the index covers the view. If the index turns out to be damaged, retry once, since a small index is
         rebuilt in time.
         """
@@ -238,7 +237,7 @@ class ArchiveReader:
         rows = await self._search(view, lambda index: self._rows(view, index.with_ids(ids, view.rows)))
         return {row_id: row for row in rows if (row_id := decode_facts(row.facts).id) in ids}
 
-    async def owned(
+    async def owned[T](
         self,
         view: ArchiveView,
         user_id: str,

@@ -195,7 +195,7 @@ def _read_blocks(disk: Disk, view: ArchiveView, segment: int, block: int, count:
         data = read(disk, segment, base, min(abs(offsets[-1] - base), MAX_BLOCK_BYTES))
         for number, (first, end) in enumerate(pairwise(offsets), block):
             rows += _unpack_block(view, segment, number, data[first - base : end - base])
-    except (DamagedSegmentError, struct.error):
+    except DamagedSegmentError, struct.error:
         return []
     return rows
 

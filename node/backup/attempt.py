@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from deskraft.daemon_threads import on_daemon_thread
 from deskraft.node.errors import StorageError
@@ -18,8 +18,6 @@ from deskraft.node.errors import StorageError
 STALL_SECONDS = 900.0
 CHECK_SECONDS = 1.0
 CLEAN_UP_SECONDS = 0.25  # How long a stopping node waits to close, and then to delete, an unfinished backup.
-
-T = TypeVar("T")
 
 
 class SupersededError(Exception):
@@ -53,7 +51,7 @@ class Attempt:
         """Give the running call another STALL_SECONDS. Any thread may call this."""
         self._idle_checks = 0
 
-    async def call(self, task: Callable[[], T], *, has_timeouts: bool = False) -> T:
+    async def call[T](self, task: Callable[[], T], *, has_timeouts: bool = False) -> T:
         """Run `task` on a thread, and return its result. Raise SupersededError or StalledError without it.
 
         A task that `has_timeouts` detects a silent storage by itself, and may take any time.

@@ -320,7 +320,7 @@ def recover(survivor: Survivor, config: Config, leap: TimeLeap | None = None) ->
             config, drafts, survivor.state, _origin(survivor, leap), _segments(survivor)
         )
         refuse_running(targets.values())
-    except (StorageError, OSError):
+    except StorageError, OSError:
         for draft in drafts.values():
             shutil.rmtree(draft, ignore_errors=True)
         raise

@@ -432,7 +432,7 @@ def _timezone(key: str, value: object) -> str:
     name = take_text(key, value)
     try:
         ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         # OSError occurs for names such as "Europe", which is a directory of the time zone database.
         raise ConfigValueError(
             key, f"unknown time zone {shown(name)}; an IANA name such as Europe/Moscow expected"

@@ -12,15 +12,12 @@ import re
 import reprlib
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Concatenate, NoReturn, ParamSpec, TypeVar
+from typing import Any, Concatenate, NoReturn
 
 import yaml
 
 MAX_FILE_BYTES = 1024 * 1024
 MAX_TEXT_CHARACTERS = 100
-
-T = TypeVar("T")
-P = ParamSpec("P")
 
 
 class ConfigValueError(Exception):
@@ -189,7 +186,7 @@ class Section:
             raise ConfigValueError(self.key(name), "the key is missing")
         return self.key(name), self._left.pop(name)
 
-    def optional(
+    def optional[T, **P](
         self,
         name: str,
         default: T,

@@ -222,7 +222,7 @@ class OutboxRunner:
             succeeded = outcome.ok
             if outcome.code == "malformed":
                 log.error("a delivery record of %s cannot be read: this is a bug", action.sink_id)
-        except (UnavailableError, OutcomeUnknownError, OverloadedError):
+        except UnavailableError, OutcomeUnknownError, OverloadedError:
             succeeded = False  # If the command was applied after all, the scheduler sees that in the state.
         self.outbox.executed(action.sink_id, succeeded, time.monotonic())
 

@@ -226,7 +226,7 @@ class _Parts:
             return map(self._of_lead, batch.leads)
         seat_ids = map(batch.seat_ids.__getitem__, batch.seats)
         if self._pasts[batch.space_id].has_changed(batch.seat_ids):
-            return map(partial(self._of_seat_at, batch.space_id), seat_ids, batch.starts)
+            return map(partial(self._of_seat_at, batch.space_id), seat_ids, batch.starts, strict=True)
         return map(self._of_seat(batch.space_id), seat_ids)
 
 

@@ -47,7 +47,7 @@ def cut_at(batch: Batch, edges: Sequence[int]) -> tuple[Batch, list[Stay]]:
         position = bisect_right(edges, starts[first])
         edge = edges[position]
         end = bisect_left(starts, edge, first)
-        if max(map(add, starts[first:end], cells[first:end])) > edge:
+        if max(map(add, starts[first:end], cells[first:end], strict=True)) > edge:
             for row in range(first, end):
                 if (end_cell := starts[row] + cells[row]) > edge:
                     cells[row] = edge - starts[row]

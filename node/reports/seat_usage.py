@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from time import perf_counter
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from deskraft.node.archive.columns import used_key
 from deskraft.node.archive.reader import ArchiveReader
@@ -24,8 +24,6 @@ from deskraft.statemachine.store.occupancy import SeatDays
 SLICE_SECONDS = 0.0003
 MAX_SLICE_SECONDS = 0.01
 
-T = TypeVar("T")
-
 
 class SeatUsage(NamedTuple):
     """Occupancy bitmaps by seat id, with one bit per time cell. Bit 0 is the first cell of the requested range."""
@@ -34,7 +32,7 @@ class SeatUsage(NamedTuple):
     used: dict[str, int]  # Cells that bookings used before they were cancelled.
 
 
-async def sliced(items: Iterable[T]) -> AsyncIterator[T]:
+async def sliced[T](items: Iterable[T]) -> AsyncIterator[T]:
     """Yield the items, pausing regularly for other tasks. On a busy node the time slices grow, so a report still finishes in time."""
     slice_ends = perf_counter() + SLICE_SECONDS
     for item in items:

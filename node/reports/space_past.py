@@ -14,7 +14,7 @@ from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from datetime import date, datetime
 from operator import itemgetter
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -30,7 +30,6 @@ from deskraft.statemachine.spaces.spaces.closing import day_start, open_cells
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Hours, Space, Timetable
 from deskraft.statemachine.state import State
 
-Value = TypeVar("Value")
 Range = tuple[int, int]  # A half-open range of cells.
 
 _ALWAYS_OPEN = (Hours(0, 24 * 60),) * DAYS_OF_WEEK
@@ -49,7 +48,7 @@ class SeatPeriod(NamedTuple):
     exists: bool
 
 
-def periods_within(
+def periods_within[Value](
     earlier: Iterable[tuple[int, Value]], current: Value, cells: Range
 ) -> Iterator[tuple[int, int, Value]]:
     """Yield the start, end and value of each setting within `cells`.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from deskraft.name_resolution import AddressInfo, Query, Resolver, ip_of, is_ip, listening_addresses
 
@@ -19,8 +19,6 @@ else:
         from uvloop import Loop
     except ImportError:
         from asyncio import SelectorEventLoop as Loop
-
-T = TypeVar("T")
 
 
 class NodeLoop(Loop):
@@ -61,12 +59,12 @@ def _ips_of(infos: Sequence[AddressInfo]) -> list[str]:
     return list(dict.fromkeys(ip_of(address) for *_, address in infos))
 
 
-async def connect_to_any(ips: Sequence[str], connect: Callable[[str], Awaitable[T]]) -> T:
+async def connect_to_any[T](ips: Sequence[str], connect: Callable[[str], Awaitable[T]]) -> T:
     """Connect to the first of a host's addresses that can be reached. Raises the last address's error if none can."""
     for ip in ips[:-1]:
         try:
             return await connect(ip)
-        except (ssl.SSLError, ConnectionResetError, ConnectionAbortedError):
+        except ssl.SSLError, ConnectionResetError, ConnectionAbortedError:
             raise  # The host was reached, and the TLS handshake failed.
         except OSError:
             continue

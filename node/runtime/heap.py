@@ -33,7 +33,7 @@ def _glibc() -> CDLL | None:
 
         libc = CDLL(None)
         libc.malloc_trim.argtypes = [c_size_t]
-    except (ImportError, OSError, AttributeError):
+    except ImportError, OSError, AttributeError:
         return None
     return libc
 

@@ -27,7 +27,7 @@ def runnable_seconds() -> float:
     try:
         with open("/proc/thread-self/schedstat", "rb", buffering=0) as file:
             waited_ns = int(file.read(100).split()[1])
-    except (OSError, IndexError, ValueError):
+    except OSError, IndexError, ValueError:
         waited_ns = 0
     return time.thread_time() + waited_ns / 1e9
 

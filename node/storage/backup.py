@@ -239,7 +239,7 @@ def read_head(path: Path, key: RecoveryKey) -> BackupHead:
     """
     try:
         return msgspec.msgpack.decode(key.open(next(_frames(path))), type=BackupHead)
-    except (RecoveryError, msgspec.DecodeError):
+    except RecoveryError, msgspec.DecodeError:
         raise UnprovedBackupError(f"{path.name} is damaged, or was made for another key") from None
 
 

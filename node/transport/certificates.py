@@ -116,7 +116,7 @@ def is_for(certificate: bytes, host: str) -> bool:
     try:
         parsed = x509.load_der_x509_certificate(certificate)
         names = parsed.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    except (x509.ExtensionNotFound, ValueError):
+    except x509.ExtensionNotFound, ValueError:
         return False
     try:
         return ip_address(host) in names.get_values_for_type(x509.IPAddress)
@@ -193,7 +193,7 @@ def _has_issued(issuer: x509.Certificate, certificate: x509.Certificate) -> bool
 
     try:
         certificate.verify_directly_issued_by(issuer)
-    except (InvalidSignature, UnsupportedAlgorithm, TypeError, ValueError):
+    except InvalidSignature, UnsupportedAlgorithm, TypeError, ValueError:
         return False
     return True
 

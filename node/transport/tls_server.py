@@ -82,7 +82,7 @@ class TlsServer:
         for _ in range(ACCEPTED_AT_ONCE):
             try:
                 connection, _ = listening.accept()
-            except (BlockingIOError, InterruptedError, ConnectionAbortedError):
+            except BlockingIOError, InterruptedError, ConnectionAbortedError:
                 return
             except OSError:
                 # Out of descriptors or memory. Pause accepting, or this callback would fire again immediately.

@@ -18,7 +18,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
 from operator import itemgetter
-from typing import TypeVar
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import NOBODY
@@ -49,7 +48,6 @@ SHORT_VISIT_CELLS = 3
 
 Range = tuple[int, int]  # A half-open cell range.
 Place = tuple[str, str, int, int]  # A booking id, a space id, a start cell and an end cell.
-_Placed = TypeVar("_Placed", Booking, BookSeat)
 
 
 class Change:
@@ -117,7 +115,7 @@ class Change:
         rooms = self.tables.spaces.rooms
         return not rooms or (place.seat_id in rooms.get(place.space_id, ())) == self.room
 
-    def alike(self, places: Iterable[_Placed]) -> Iterable[_Placed]:
+    def alike[Placed: (Booking, BookSeat)](self, places: Iterable[Placed]) -> Iterable[Placed]:
         """Return the items of the same kind (room or desk) as the requested seat. If no rooms exist, filtering is skipped."""
         return filter(self.is_alike, places) if self.tables.spaces.rooms else places
 

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
 
 from deskraft.statemachine.accounts.users.model import ERASED
 
-Key = TypeVar("Key")
-
 
 @dataclass
-class AuthorIndex(Generic[Key]):
+class AuthorIndex[Key]:
     """A derived index of rows by author.
 
     `keys` maps an author to their row keys, in table order. `erased` holds the erased users who still have indexed rows.

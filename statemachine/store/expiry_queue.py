@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from heapq import heappop, heappush
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 STALE_ENDS_KEPT = 1_000  # Stale heap entries allowed beyond the number of rows.
 COMPACTED_AT_ONCE = 8  # Heap entries compacted for each deleted row.
@@ -18,11 +18,7 @@ class Expiring(Protocol):
         """Return the log time at which the row expires."""
 
 
-Row = TypeVar("Row", bound=Expiring)
-OrderedRow = TypeVar("OrderedRow")
-
-
-def expired_keys(
+def expired_keys[OrderedRow](
     rows: Mapping[str, OrderedRow], ends_ms: Callable[[OrderedRow], int], now_ms: int, most: int
 ) -> list[str]:
     """Return the keys of up to `most` expired rows. `rows` must be in order of expiry, so that no heap is needed."""
@@ -34,7 +30,7 @@ def expired_keys(
     return keys
 
 
-class ExpiryQueue(Generic[Row]):
+class ExpiryQueue[Row: Expiring]:
     """A heap of a table's expiry times. Results depend only on the table's rows, never on stale heap entries."""
 
     __slots__ = ("_heap", "_old", "_rows")

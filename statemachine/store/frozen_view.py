@@ -20,19 +20,17 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from itertools import chain, islice
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.store import AccountStore
 from deskraft.statemachine.store.paged_list import RUN_ITEMS, Pages, SplicedPages, View
 
-Row = TypeVar("Row")
-
 # The session scan yields after examining this many users, even if it found no session, so that other tasks can run.
 USERS_EXAMINED = 1024
 
 
-class FrozenTable(NamedTuple, Generic[Row]):
+class FrozenTable[Row](NamedTuple):
     """A frozen table: its row count, and a function that iterates over its rows in small batches, in order.
 
     `runs` may be called repeatedly. An empty batch lets the caller pause during a long scan.
@@ -42,19 +40,19 @@ class FrozenTable(NamedTuple, Generic[Row]):
     runs: Callable[[], Iterator[list[Row]]]
 
 
-class _Paged(Protocol[Row]):
+class _Paged[Row](Protocol):
     def __len__(self) -> int: ...
 
     def runs(self) -> Iterator[list[Row]]: ...
 
 
-def listed(rows: Iterable[Row]) -> FrozenTable[Row]:
+def listed[Row](rows: Iterable[Row]) -> FrozenTable[Row]:
     """Freeze a small table by copying its rows to a list."""
     copy = list(rows)
     return FrozenTable(len(copy), partial(_runs_of, copy))
 
 
-def one_by_one(rows: Iterable[Row]) -> FrozenTable[Row]:
+def one_by_one[Row](rows: Iterable[Row]) -> FrozenTable[Row]:
     """Freeze a small table of large rows. Each batch has a single row."""
     copy = list(rows)
     return FrozenTable(len(copy), lambda: ([row] for row in copy))
@@ -66,22 +64,22 @@ def pairs(rows: dict[str, int]) -> FrozenTable[tuple[str, int]]:
     return FrozenTable(len(copy), partial(_runs_of, copy.items()))
 
 
-def nested(rows: Mapping[Any, Mapping[Any, Row]]) -> FrozenTable[Row]:
+def nested[Row](rows: Mapping[Any, Mapping[Any, Row]]) -> FrozenTable[Row]:
     """Freeze a small table whose rows are stored in nested dictionaries."""
     return listed(chain.from_iterable(inner.values() for inner in rows.values()))
 
 
-def joined(parts: list[Collection[Row]]) -> FrozenTable[Row]:
+def joined[Row](parts: list[Collection[Row]]) -> FrozenTable[Row]:
     """Freeze a table that consists of several collections which no longer change. No rows are copied."""
     return FrozenTable(sum(map(len, parts)), lambda: _runs_of(chain.from_iterable(parts)))
 
 
-def paged(view: _Paged[Row]) -> FrozenTable[Row]:
+def paged[Row](view: _Paged[Row]) -> FrozenTable[Row]:
     """Wrap a view of a paged list as a frozen table."""
     return FrozenTable(len(view), view.runs)
 
 
-def records(
+def records[Row](
     ids: Pages[str] | SplicedPages[str], before: Mapping[str, Row], now: Mapping[str, Row]
 ) -> FrozenTable[Row]:
     """Freeze a table in the order of `ids`. A row is read from the pre-images in `before` if present, otherwise from `now`."""
@@ -95,13 +93,15 @@ def sessions(accounts: AccountStore, before: Mapping[str, list[Session]]) -> Fro
     return FrozenTable(len(accounts.sessions), partial(_walk_sessions, accounts, user_ids, before))
 
 
-def _runs_of(rows: Iterable[Row]) -> Iterator[list[Row]]:
+def _runs_of[Row](rows: Iterable[Row]) -> Iterator[list[Row]]:
     remaining = iter(rows)
     while run := list(islice(remaining, RUN_ITEMS)):
         yield run
 
 
-def _walk_records(ids: View[str], before: Mapping[str, Row], now: Mapping[str, Row]) -> Iterator[list[Row]]:
+def _walk_records[Row](
+    ids: View[str], before: Mapping[str, Row], now: Mapping[str, Row]
+) -> Iterator[list[Row]]:
     for run in ids.runs():
         yield [before[row_id] if row_id in before else now[row_id] for row_id in run]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import lru_cache
 
-# Size of each LRU cache. `sys.intern` is not used: it does not accept numbers, and on Python 3.12 it never frees strings.
+# Size of each LRU cache. `sys.intern` is not used, because it does not accept numbers.
 INTERNED_VALUES = 65_536
 
 intern_text: Callable[[str], str] = lru_cache(INTERNED_VALUES)(str)

@@ -18,15 +18,12 @@ from collections import deque
 from collections.abc import Iterator, Sequence
 from itertools import accumulate, chain, compress, islice
 from operator import not_
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 PAGE_ITEMS = 1024
 RUN_ITEMS = 16  # Items per batch when a view is iterated.
 
 
-class Pages(Generic[T]):
+class Pages[T]:
     """A paged FIFO queue: items are appended at the end and removed from the front."""
 
     __slots__ = ("_full", "_gone", "_length", "_skip", "_tail")
@@ -146,7 +143,7 @@ class Pages(Generic[T]):
         return View(tuple(self._full), self._tail, self._skip, raw, frozenset(self._gone))
 
 
-class SplicedPages(Generic[T]):
+class SplicedPages[T]:
     """A paged sequence that supports appending, and removal at any index. Pages have any length up to PAGE_ITEMS."""
 
     __slots__ = ("_full", "_tail")
@@ -204,7 +201,7 @@ class SplicedPages(Generic[T]):
         return View(tuple(self._full), self._tail, 0, len(self), frozenset())
 
 
-class View(Generic[T]):
+class View[T]:
     """A frozen view of a sequence; it can be iterated repeatedly."""
 
     __slots__ = ("_full", "_gone", "_length", "_skip", "_tail")

@@ -280,7 +280,7 @@ class _Round:
     async def _read(self, node: NodeProcess, path: str) -> RawResponse | None:
         try:
             return await self.ada.get(node, path)
-        except (aiohttp.ClientError, OSError, TimeoutError):
+        except aiohttp.ClientError, OSError, TimeoutError:
             return None
 
 

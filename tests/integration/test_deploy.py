@@ -164,6 +164,6 @@ async def seen_by(request: Any, count: int) -> bool:
     """Return whether Prometheus has scraped all `count` nodes often enough to compute rates."""
     try:
         found = await request('count_over_time(up{job="deskraft"}[1m]) > 3')
-    except (OSError, aiohttp.ClientError):
+    except OSError, aiohttp.ClientError:
         return False  # Prometheus is still starting.
     return len(found) == count

@@ -461,7 +461,7 @@ async def test_concurrent_membership_changes_are_serialized(tmp_path: Path) -> N
                 await asyncio.sleep(0.02)
 
         nodes = [cluster["n1"], cluster["n2"], cluster["n3"], cluster["n1"]]
-        indexes = await asyncio.gather(*map(insist, nodes, bodies.values()))
+        indexes = await asyncio.gather(*map(insist, nodes, bodies.values(), strict=True))
         assert len(set(indexes)) == len(bodies) and min(indexes) > before
         assert set(bodies) <= {each.id for each in (await record(cluster)).members}
         cluster.assert_no_traceback()

@@ -53,7 +53,7 @@ class _Watch:
         index, ids = self.index, set(self.ids)
         try:
             response = await self.ada.get(self.node, path)
-        except (aiohttp.ClientError, OSError, TimeoutError):
+        except aiohttp.ClientError, OSError, TimeoutError:
             self.seen["silent"] += 1
             return
         if response.status == 503:

@@ -537,7 +537,7 @@ def test_decoding_random_bytes_raises_only_decode_errors(data: bytes) -> None:
     """`decode` raises only the two exception types that its callers handle."""
     try:
         message = m.decode(data)
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except msgspec.DecodeError, UnicodeDecodeError:
         return
     assert m.decode(m.encode(message)) == message
 

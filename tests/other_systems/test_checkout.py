@@ -24,13 +24,17 @@ def test_git_for_windows_changes_no_script_or_fixture(tmp_path):
     assert {name: (tmp_path / "clone" / name).read_bytes() for name in files} == files
 
 
-def test_ci_runs_every_python_that_the_package_and_the_readme_name():
-    classifiers = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["classifiers"]
-    versions = re.findall(r"Python :: (3\.\d+)", " ".join(classifiers))
-    workflow = yaml.safe_load((ROOT / ".github/workflows/test.yml").read_text())
-    assert workflow["jobs"]["test"]["strategy"]["matrix"]["python"] == versions
-    assert f"Python {versions[0]} to {versions[-1]}" in (ROOT / "README.md").read_text()
-    assert f"NEWEST_PYTHON={versions[-1]}\n" in (ROOT / ".ci/run").read_text()
-    steps = workflow["jobs"]["test"]["steps"]
-    (condition,) = (step["if"] for step in steps if ".ci/as-ordinary-user" in step.get("run", ""))
-    assert condition == f"matrix.python == '{versions[-1]}'"
+def test_every_file_names_the_python_that_the_package_requires():
+    required = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["requires-python"]
+    launchers = [path for path in (ROOT / "scripts").iterdir() if path.is_file() and not path.suffix]
+    others = ("CONTRIBUTING.md", ".ci/run", "deploy/docker/Dockerfile", "deploy/debian/control")
+    for path in (*launchers, *ROOT.glob(".github/workflows/*"), *(ROOT / name for name in others)):
+        named = re.findall(r"(?:[Pp]ython(?:-version)?[ :]?3\.|version_info < \(3, )(\d+)", path.read_text())
+        assert {f">=3.{minor}" for minor in named} == {required}, path
+    assert f"with Python {required.removeprefix('>=')}," in (ROOT / "README.md").read_text()
+
+
+def test_workflow_also_runs_the_tests_as_an_ordinary_user():
+    job = yaml.safe_load((ROOT / ".github/workflows/test.yml").read_text())["jobs"]["test"]
+    (condition,) = (step["if"] for step in job["steps"] if ".ci/as-ordinary-user" in step.get("run", ""))
+    assert condition in [f"matrix.user == '{user}'" for user in job["strategy"]["matrix"]["user"]]

@@ -96,7 +96,7 @@ async def _server(answer: Answer) -> AsyncIterator[tuple[str, int]]:
                 await reader.readuntil(b"\r\n\r\n")
                 answer(writer)
                 await asyncio.sleep(0.001)
-        except (asyncio.IncompleteReadError, ConnectionError):
+        except asyncio.IncompleteReadError, ConnectionError:
             pass  # The load generator has disconnected.
         finally:
             writer.close()

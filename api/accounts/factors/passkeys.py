@@ -62,7 +62,7 @@ class Assertion:
             self.user_id = _bytes(credential.response.user_handle or "").decode()
             client_data = msgspec.json.decode(_bytes(credential.response.client_data), type=_ClientData)
             self.challenge = _bytes(client_data.challenge).decode()
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise ApiError("wrong-factor", "This is not a valid passkey response.") from None
 
 

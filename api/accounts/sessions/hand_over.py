@@ -135,7 +135,7 @@ def _is_signed(public_key: str, body: HandOverBody) -> bool:
     try:
         key = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), bytes.fromhex(public_key))
         key.verify(utils.encode_dss_signature(r, s), body.challenge.encode(), ec.ECDSA(hashes.SHA256()))
-    except (InvalidSignature, ValueError):
+    except InvalidSignature, ValueError:
         # ValueError means that the public key is not a point on the curve.
         return False
     return True

@@ -11,7 +11,6 @@ from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import itemgetter
-from typing import Generic, TypeVar
 
 from deskraft.api.core.problems import parameter_error
 from deskraft.node.archive.reader import Wanted
@@ -20,8 +19,6 @@ from deskraft.statemachine.archive.rows import Row, booking_of, series_of
 from deskraft.statemachine.archive.store import Positions
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.series.model import Series
-
-T = TypeVar("T", Booking, Series)
 
 ALL_BOOKINGS = Wanted()
 ALL_SERIES = Wanted("series")
@@ -32,7 +29,7 @@ _POSITION_DIGITS = 9  # The longest position that a cursor may hold.
 
 
 @dataclass(slots=True)
-class Listing(Generic[T]):
+class Listing[T: (Booking, Series)]:
     """One user's list of bookings or series.
 
     A listing references the live state, so use it immediately after creating it.

@@ -51,7 +51,7 @@ def parse_time(text: str) -> time | None:
     if not text.isascii() or len(text) != len("HH:MM:SS") or text[2] != ":":
         return None
     if text.startswith("24"):
-        return None  # Python 3.14 would parse 24:00 as 00:00, the start of the same day.
+        return None  # `fromisoformat` would parse 24:00 as 00:00, the start of the same day.
     try:
         at = time.fromisoformat(text)
     except ValueError:

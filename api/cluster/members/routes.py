@@ -285,7 +285,7 @@ def _audited(user: User, change: str, member_id: str) -> Iterator[None]:
     except UnavailableError:
         _note(user, change, member_id, "unavailable")
         raise
-    except (OutcomeUnknownError, asyncio.CancelledError):
+    except OutcomeUnknownError, asyncio.CancelledError:
         # The dispatcher cancels the handler when the request times out.
         _note(user, change, member_id, "outcome-unknown")
         raise

@@ -13,7 +13,7 @@ from __future__ import annotations
 import json
 import re
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -22,7 +22,6 @@ from deskraft.api.core.routing.bodies import Body
 
 MAX_ERRORS_SHOWN = 20  # Validation errors listed for one request body. Further errors are omitted.
 
-B = TypeVar("B", bound=Body)
 
 _TAIL = re.compile(r" - at `\$?([^`]*)`$")
 _STEP = re.compile(r"\.([^.\[\]]+)|\[([^\]]*)\]")
@@ -38,11 +37,11 @@ def _fields(kind: type[Body]) -> dict[str, msgspec.structs.FieldInfo]:
     return {field.encode_name: field for field in msgspec.structs.fields(kind)}
 
 
-def decode_body(data: bytes, kind: type[B]) -> B:
+def decode_body[B: Body](data: bytes, kind: type[B]) -> B:
     """Decode a JSON body as `kind`. Raises `ApiError` with 400 or 422."""
     try:
         body: B = _decoder(kind).decode(data)
-    except (msgspec.MsgspecError, ValueError, OverflowError, RecursionError):
+    except msgspec.MsgspecError, ValueError, OverflowError, RecursionError:
         raise _api_error(data, kind) from None
     # The second parse rejects invisible characters and duplicate keys, of which msgspec silently keeps the last.
     body.__dict__["sent"] = _parse_strictly(data)

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Concatenate, ParamSpec, Protocol, TypeVar
+from typing import Concatenate, Protocol
 
 from deskraft.api.core.routing.endpoint import Endpoint, Handler, Method, Route
 
-_Arguments = ParamSpec("_Arguments")
-_Handler = TypeVar("_Handler", bound=Handler)
-
 
 class _Decorator(Protocol):
-    def __call__(self, handler: _Handler, /) -> _Handler: ...
+    def __call__[H: Handler](self, handler: H, /) -> H: ...
 
 
 class Routes(list[Endpoint]):
@@ -29,18 +26,18 @@ class Routes(list[Endpoint]):
         self.patch = self._bind_method(Route, "PATCH")
         self.delete = self._bind_method(Route, "DELETE")
 
-    def _bind_method(
-        self, make_route: Callable[Concatenate[Method, _Arguments], Route], method: Method
-    ) -> Callable[_Arguments, _Decorator]:
+    def _bind_method[**Arguments](
+        self, make_route: Callable[Concatenate[Method, Arguments], Route], method: Method
+    ) -> Callable[Arguments, _Decorator]:
         """Return the decorator factory for one HTTP method.
 
         `Route` is passed as `make_route` so that the type checker derives the decorator's arguments from its fields.
         """
 
-        def declare(*args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Decorator:
+        def declare(*args: Arguments.args, **kwargs: Arguments.kwargs) -> _Decorator:
             route = make_route(method, *args, **kwargs)
 
-            def register(handler: _Handler, /) -> _Handler:
+            def register[H: Handler](handler: H, /) -> H:
                 self.append(Endpoint(**vars(route), handler=handler))
                 return handler
 

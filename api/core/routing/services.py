@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 from deskraft.api.core.transport.access_log import AccessLog
 from deskraft.api.core.transport.concurrency_limits import ConcurrencyLimits
@@ -31,9 +31,6 @@ if TYPE_CHECKING:
     from deskraft.node.runtime.tracing import Tracing
 
 
-T = TypeVar("T")
-
-
 class FeatureServices:
     """A registry of feature-specific services, looked up by class: `services.features[EventHub]`.
 
@@ -43,10 +40,10 @@ class FeatureServices:
     def __init__(self, *services: object) -> None:
         self._by_class = {type(service): service for service in services}
 
-    def __getitem__(self, kind: type[T]) -> T:
+    def __getitem__[T](self, kind: type[T]) -> T:
         return cast("T", self._by_class[kind])
 
-    def __setitem__(self, kind: type[T], service: T) -> None:
+    def __setitem__[T](self, kind: type[T], service: T) -> None:
         self._by_class[kind] = service
 
 

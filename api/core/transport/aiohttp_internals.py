@@ -73,7 +73,7 @@ def handler_factory(
         )
         if actual == expected:
             return create
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         pass
     _warn("handle_error", "malformed HTTP gets aiohttp's plain-text response")
     return create_default

@@ -21,7 +21,7 @@ class Deadlines:
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """Return the event loop. It is cached, because in Python 3.11 each look-up of the running loop makes a system call."""
+        """Return the event loop. It is cached, because every request needs it."""
         return asyncio.get_running_loop()
 
     def start_timer(self, ends_at: float) -> None:

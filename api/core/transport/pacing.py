@@ -8,14 +8,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable
-from typing import TypeVar
 
 ROWS_A_TURN = 500  # Rows processed between pauses. A row takes about ten microseconds.
 
-T = TypeVar("T")
 
-
-async def paced(
+async def paced[T](
     items: Iterable[T], per_turn: int = 0, weight: Callable[[T], int] | None = None
 ) -> AsyncIterator[T]:
     """Yield the items, and let other tasks run after every `per_turn` items (by default `ROWS_A_TURN`).

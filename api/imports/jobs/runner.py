@@ -9,7 +9,6 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from functools import partial
 from itertools import count, islice
-from typing import TypeVar
 
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.uuid7 import uuid7
@@ -56,7 +55,6 @@ PATIENCE_SECONDS = 60  # An import job stops if the cluster is unavailable for t
 _ATTEMPT_SECONDS = 5.0
 _RETRY_SECONDS = 0.25
 
-T = TypeVar("T")
 log = logging.getLogger("deskraft.api")
 
 
@@ -311,7 +309,7 @@ class Job:
         return outcome
 
 
-async def _patiently(attempt: Callable[[], Awaitable[T]]) -> T:
+async def _patiently[T](attempt: Callable[[], Awaitable[T]]) -> T:
     """Retry `attempt` during elections and overload, for up to PATIENCE_SECONDS. Raises `ApiError` on timeout or a permanent failure."""
     give_up_at = time.monotonic() + PATIENCE_SECONDS
     while True:

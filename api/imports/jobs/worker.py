@@ -190,5 +190,5 @@ def main() -> None:
 if __name__ == "__main__":
     try:
         main()
-    except (BrokenPipeError, KeyboardInterrupt):  # The parent node has exited or is shutting down.
+    except BrokenPipeError, KeyboardInterrupt:  # The parent node has exited or is shutting down.
         sys.exit(1)

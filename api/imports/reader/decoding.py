@@ -48,7 +48,7 @@ def is_encoding(name: str) -> bool:
     """Return whether `name` is a character encoding that Python can use to decode a file."""
     try:
         return codecs.lookup(name).name not in _NO_CHARACTER_SETS and "a".encode(name).decode(name) == "a"
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         return False
 
 

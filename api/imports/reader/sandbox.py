@@ -67,7 +67,7 @@ class SandboxedWorkbook:
         except subprocess.TimeoutExpired:
             detail = "the workbook takes too long to read in one request: save the sheet as CSV"
             raise LineError(1, "workbook-too-large", detail) from None
-        except (subprocess.CalledProcessError, DecodeError):
+        except subprocess.CalledProcessError, DecodeError:
             raise sheet_too_large() from None
         if result.error is not None:
             raise LineError(*result.error)

@@ -50,7 +50,7 @@ def cleaned(data: bytes) -> Picture:
             picture = _webp(data)
         else:
             raise NotAPictureError("is not a PNG, JPEG or WebP image")
-    except (IndexError, StopIteration):
+    except IndexError, StopIteration:
         raise NotAPictureError("is truncated or damaged") from None
     if not all(0 < side <= MAX_LARGE_PICTURE_PIXELS for side in (picture.width, picture.height)):
         raise NotAPictureError(f"must be 1 to {MAX_LARGE_PICTURE_PIXELS} pixels on each side")

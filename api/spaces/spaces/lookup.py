@@ -49,7 +49,7 @@ def named_seats(
             raise ApiError("seat-exists", f"There would be two seats called {label}.")
         names.add(name_key(label))
         derived.append(label)
-    fresh = map(Seat, seat_ids_for(derived, (*taken, *explicit_ids)), derived)
+    fresh = map(Seat, seat_ids_for(derived, (*taken, *explicit_ids)), derived, strict=True)
     return [next(fresh) if body.id is UNSET else Seat(body.id, body.label or body.id) for body in bodies]
 
 

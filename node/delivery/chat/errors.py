@@ -60,7 +60,7 @@ def chat_error(body: bytes, url: str) -> ChatError:
     else:
         try:
             parsed = msgspec.json.decode(body.removeprefix(BOM_UTF8), type=_Body)
-        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
             return ChatError()
     nested = parsed.error if isinstance(parsed.error, str) else parsed.error.message
     reason = parsed.description or parsed.message or nested

@@ -121,7 +121,7 @@ def schedule_of(state: State, reader: Reader, dates: Sequence[Booking]) -> Sched
     ]
     ((usual, _),) = Counter(variants).most_common(1)
     usual_booking = dates[variants.index(usual)]
-    rows = list(map(_Date, days, variants))
+    rows = list(map(_Date, days, variants, strict=True))
     city = localization.city(reader.language, zone)
     headline = words["and more"].format(first=headline, more=len(dates) - 1)
     rule, slots = _rule_and_days(state, dates[0], days)

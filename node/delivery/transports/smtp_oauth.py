@@ -75,7 +75,7 @@ class AccessTokens:
             raise TokenError(f"the token endpoint cannot be reached: {str(error) or 'no answer'}") from None
         try:
             issued = msgspec.json.decode(body.removeprefix(BOM_UTF8), type=_Response, strict=False)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except msgspec.DecodeError, UnicodeDecodeError:
             issued = _Response()
         if response.ok and issued.access_token:
             return issued

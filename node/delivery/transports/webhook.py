@@ -276,7 +276,7 @@ async def _short_body(response: aiohttp.ClientResponse) -> bytes:
             while remaining > 0 and (chunk := await response.content.read(remaining)):
                 remaining -= len(chunk)
                 body += chunk
-    except (TimeoutError, aiohttp.ClientError, OSError):
+    except TimeoutError, aiohttp.ClientError, OSError:
         remaining = 0
     if remaining <= 0:
         response.close()
@@ -295,7 +295,7 @@ def _retry_after_ms(text: str | None, now_ms: int) -> int | None:
     else:
         try:
             seconds = email.utils.parsedate_to_datetime(text).timestamp() - now_ms / 1000
-        except (ValueError, TypeError, OverflowError, IndexError):
+        except ValueError, TypeError, OverflowError, IndexError:
             return None
     return int(min(max(seconds, 0), MAX_RETRY_AFTER_SECONDS) * 1000)
 

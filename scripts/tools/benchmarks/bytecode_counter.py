@@ -235,9 +235,7 @@ def _tracer(counts: Counter[CodeType]) -> Any:
     def enter(frame: FrameType, *_: object) -> Any:
         if frame.f_globals.get("__name__") == __name__:
             return None
-        frame.f_trace = (
-            count  # From Python 3.12 on, opcode events begin only in a frame that is already traced.
-        )
+        frame.f_trace = count  # Opcode events begin only in a frame that is already traced.
         frame.f_trace_opcodes = True
         frame.f_trace_lines = False
         return count

@@ -212,7 +212,7 @@ class _Connection:
             try:
                 async with asyncio.timeout(TLS_CONNECT_SECONDS if self._load.tls else CONNECT_SECONDS):
                     await loop.create_connection(lambda link=link: link, host, port, ssl=self._load.tls)
-            except (OSError, TimeoutError):
+            except OSError, TimeoutError:
                 if self.link is not link or link.transport is not None:
                     return  # The connection was established and then lost; `lost` has handled that.
                 if not self._fail("connection refused"):

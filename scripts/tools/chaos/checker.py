@@ -66,7 +66,7 @@ def resident_bytes(node: NodeProcess) -> int:
     """Return the member's resident memory, or 0 if its process has just exited."""
     try:
         return int(Path(f"/proc/{node.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return 0
 
 

@@ -250,7 +250,7 @@ class HttpWorker(Worker):
                     int(answer.headers.get("Deskraft-Index", "0")),
                     document,
                 )
-        except (aiohttp.ClientError, TimeoutError, OSError, ValueError):
+        except aiohttp.ClientError, TimeoutError, OSError, ValueError:
             pass  # A missing response is recorded below and counts against availability.
         code = "" if response is None else response.code
         allowed = code in ("unavailable", "outcome-unknown") or (

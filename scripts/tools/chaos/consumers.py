@@ -155,7 +155,7 @@ class Consumers:
             try:
                 async with asyncio.timeout(rng.uniform(*STAYS_SECONDS)):
                     reader = await self._listen(session, url, reader.last_id or self.after)
-            except (aiohttp.ClientError, TimeoutError, OSError):
+            except aiohttp.ClientError, TimeoutError, OSError:
                 reader = MessageReader(self.by_switching[-1].id if self.by_switching else self.after)
             await asyncio.sleep(0.05)
 

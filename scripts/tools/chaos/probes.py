@@ -17,7 +17,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import aiohttp
 
@@ -51,7 +51,6 @@ PROBE_SECONDS = 10.0
 ATTEMPT_SECONDS = 3.0
 # Range of the random pause between rounds, so that faults do not synchronize with the nodes' timers.
 CALM_SECONDS = (0.4, 0.9)
-T = TypeVar("T")
 
 
 @dataclass
@@ -120,7 +119,7 @@ class Bench:
                     if answer.status < 400:
                         return time.monotonic() - injected_at
                     assert answer.status == 503, (answer.status, text)
-            except (aiohttp.ClientError, TimeoutError):
+            except aiohttp.ClientError, TimeoutError:
                 pass  # Retry, as a real client would.
             await asyncio.sleep(PROBE_AGAIN_SECONDS)
         raise TimeoutError(f"{node.id} has not answered for {PROBE_SECONDS} s\n{self.cluster.logs()}")
@@ -142,7 +141,7 @@ class Bench:
         self.note("longest call", max((made.ended - made.began for made in under_way), default=0.0))
         self.note("longest silence", max((later - one for one, later in itertools.pairwise(ends)), default=0))
 
-    async def _counted(self, call: Awaitable[T]) -> T | None:
+    async def _counted[T](self, call: Awaitable[T]) -> T | None:
         began = time.monotonic()
         try:
             made = await call

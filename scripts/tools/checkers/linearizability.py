@@ -22,10 +22,10 @@ import time
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush
-from typing import Generic, Literal, TypeAlias
+from typing import Literal
 
 from scripts.tools.checkers.history import Operation, ReadSeat, ReadUser, settled, unknown, widened
-from scripts.tools.checkers.models import Model, SeatModel, State, UserModel, by_seat, by_user, pure
+from scripts.tools.checkers.models import Model, SeatModel, UserModel, by_seat, by_user, pure
 
 MAX_STEPS = 400_000  # Step limit for one seat or user, about a second of search.
 # Budget of the first, cheap search: EASY_STEPS plus EASY_STEPS_EACH per operation. It suffices if the responses report their
@@ -55,7 +55,7 @@ class Verdict:
 
 
 @dataclass(slots=True)
-class _Node(Generic[State]):
+class _Node[State: Hashable]:
     """A search node: the configuration after one operation's return, with the path that led to it."""
 
     state: State
@@ -103,14 +103,14 @@ def _place(operation: Operation) -> tuple[float, bool, int]:
 
 
 # (state, bitmask of the operations that have taken effect, their order)
-_Way: TypeAlias = tuple[State, int, tuple[Operation, ...]]
+type _Way[State] = tuple[State, int, tuple[Operation, ...]]
 
 
 class _UndecidedError(Exception):
     """The search exceeded its step limit."""
 
 
-class Search(Generic[State]):
+class Search[State: Hashable]:
     """The linearizability search for one part of a history against one model."""
 
     def __init__(
@@ -271,7 +271,7 @@ def _schedule(operations: Sequence[Operation]) -> list[_Return]:
     return returns
 
 
-def check(
+def check[State: Hashable](
     part: str, model: Model[State], operations: Sequence[Operation], max_steps: int = MAX_STEPS
 ) -> Verdict:
     """Check one part of a history: first with a small step budget that suits a correct system, then on projections, then with
@@ -300,7 +300,7 @@ def check(
     return Verdict(part, "undecided", spent, len(operations), explanation)
 
 
-def _violation(
+def _violation[State: Hashable](
     part: str,
     model: Model[State],
     operations: Sequence[Operation],
@@ -312,13 +312,13 @@ def _violation(
     return Verdict(part, "violation", steps, len(operations), explanation, tuple(offending))
 
 
-def _prefix(search: Search[State], operations: Sequence[Operation]) -> list[Operation]:
+def _prefix[State: Hashable](search: Search[State], operations: Sequence[Operation]) -> list[Operation]:
     """Return the operations invoked up to the first return that the search could not linearize."""
     end = search._returns[search.deepest.depth].operation.returned
     return [operation for operation in operations if operation.invoked <= end]
 
 
-def _windows(
+def _windows[State: Hashable](
     model: Model[State], operations: Sequence[Operation]
 ) -> list[tuple[list[Operation], Search[State]]]:
     """Return the non-linearizable projections, each cut to its shortest failing prefix, smallest first."""
@@ -330,7 +330,7 @@ def _windows(
     return sorted(found, key=lambda window: len(window[0]))
 
 
-def _smallest(
+def _smallest[State: Hashable](
     model: Model[State], prefix: list[Operation], search: Search[State]
 ) -> tuple[list[Operation], Search[State]]:
     """Shrink a non-linearizable history: pick its smallest failing projection, then drop the irrelevant reads and rejections.
@@ -350,7 +350,7 @@ def _smallest(
     return best, failed
 
 
-def _fails(model: Model[State], operations: list[Operation]) -> Search[State] | None:
+def _fails[State: Hashable](model: Model[State], operations: list[Operation]) -> Search[State] | None:
     """Return the failed search if the operations are proven non-linearizable within EASY_STEPS, else None."""
     search = Search(model, operations, EASY_STEPS)
     try:
@@ -359,7 +359,9 @@ def _fails(model: Model[State], operations: list[Operation]) -> Search[State] | 
         return None
 
 
-def _explanation(part: str, model: Model[State], offending: list[Operation], search: Search[State]) -> str:
+def _explanation[State: Hashable](
+    part: str, model: Model[State], offending: list[Operation], search: Search[State]
+) -> str:
     """Describe a violation: the longest valid order found, the state after it, and the operation that could not be linearized."""
     node: _Node[State] | None = search.deepest
     order: list[Operation] = []

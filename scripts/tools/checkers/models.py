@@ -13,7 +13,7 @@ reads, and rejections that do not depend on the modelled state (opening hours, t
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol
 
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation, ReadSeat, ReadUser, unknown
 
@@ -22,10 +22,8 @@ _CANCEL_ANSWERS = ("ok", NOT_FOUND)
 # A user's state is split into buckets and a write copies only one, so that 1,000 states of 1,000 bookings do not store a million items.
 _BUCKETS = 32
 
-State = TypeVar("State", bound=Hashable)
 
-
-class Model(Protocol[State]):
+class Model[State: Hashable](Protocol):
     """The sequential specification of one object, such as a seat or a user."""
 
     def initial(self) -> State:

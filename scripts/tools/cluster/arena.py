@@ -178,10 +178,15 @@ class Arena:
                     node.id
                 )
                 held += [
-                    (each["space_id"], each["seat_id"], *map(datetime.fromisoformat, (each["starts_at"], each["ends_at"])))
+                    (
+                        each["space_id"],
+                        each["seat_id"],
+                        datetime.fromisoformat(each["starts_at"]),
+                        datetime.fromisoformat(each["ends_at"]),
+                    )
                     for each in kept
                     if each["status"] == "confirmed"
-                ]  # fmt: skip
+                ]
             for one, other in pairwise(sorted(held)):
                 assert one[:2] != other[:2] or one[3] <= other[2], f"{node.id}: held twice: {one}, {other}"
 
@@ -209,7 +214,7 @@ async def read(person: Raw, node: NodeProcess, path: str) -> Any:
     while True:
         try:
             response = await person.get(node, path)
-        except (aiohttp.ClientError, TimeoutError, OSError):
+        except aiohttp.ClientError, TimeoutError, OSError:
             if loop.time() > give_up_at:
                 raise
         else:

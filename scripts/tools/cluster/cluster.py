@@ -292,7 +292,7 @@ class JoiningProcess(NodeProcess):
 def _is_over(pid: int) -> bool:
     try:
         return Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(") ")[2][0] in "ZX"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return True
 
 
@@ -344,7 +344,7 @@ class ProcessCluster:
                 if response.status != HTTPStatus.OK:
                     return None  # The node is still loading its data.
                 return msgspec.json.decode(await response.read(), type=Cluster)
-        except (aiohttp.ClientError, TimeoutError, OSError):
+        except aiohttp.ClientError, TimeoutError, OSError:
             return None
 
     async def wait_for_status(self, node: NodeProcess) -> Cluster:
@@ -392,7 +392,7 @@ class ProcessCluster:
                     timeout=aiohttp.ClientTimeout(total=3),
                 ) as answer:
                     return answer.status == 200
-            except (aiohttp.ClientError, TimeoutError, OSError):
+            except aiohttp.ClientError, TimeoutError, OSError:
                 return False
 
         async def all_ready() -> bool:

@@ -114,7 +114,7 @@ class Load:
                     response = await raw.get(node, "/history?limit=5")
                     assert response.status in {200, 503}, response
                     self.ends[f"read {node.id}"] += response.status == 200
-                except (aiohttp.ClientError, TimeoutError, OSError):
+                except aiohttp.ClientError, TimeoutError, OSError:
                     self.ends["read cut off"] += 1
             await asyncio.sleep(PAUSE_SECONDS)
 

@@ -204,7 +204,7 @@ async def read_response(
     began = time.monotonic()
     try:
         raw = await asyncio.wait_for(reader.read(), timeout_seconds)
-    except (OSError, TimeoutError):
+    except OSError, TimeoutError:
         return None
     head, separator, body = raw.partition(b"\r\n\r\n")
     if not separator:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from deskraft.node.raft import engine
 from deskraft.node.raft import messages as m
@@ -13,8 +13,6 @@ START_SECONDS = 100.0
 STEP_SECONDS = 0.01
 MESSAGE_LIMIT = 20_000  # More messages than this without a clock step count as a livelock.
 
-MemberT = TypeVar("MemberT", bound=SteppedMember)
-
 
 class Packet(NamedTuple):
     """A message in flight."""
@@ -24,7 +22,7 @@ class Packet(NamedTuple):
     message: m.Message
 
 
-class SteppedCluster(Generic[MemberT]):
+class SteppedCluster[MemberT: SteppedMember]:
     """Stepped members and their connections. A connection is one-way: only the dialling member sends on it."""
 
     def __init__(self) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 from functools import cache
-from typing import TypeVar
 
 import msgspec
 from hypothesis import strategies as st
@@ -35,7 +34,6 @@ from scripts.tools.model.builders import (
     new_space,
 )
 
-T = TypeVar("T")
 Batch = tuple[int, list[Envelope]]  # (timestamp in milliseconds, envelopes)
 
 BOOTSTRAP_COMMAND = bootstrap_command(new_space("hq", 60, ("A1", "A2")), new_space("loft", 30, ("B1",)))
@@ -67,7 +65,7 @@ _starts = st.one_of(  # Start times favour a few popular hours, so that bookings
 
 
 @cache
-def _one_of(*values: T) -> st.SearchStrategy[T]:
+def _one_of[T](*values: T) -> st.SearchStrategy[T]:
     """Return a shared strategy for these values, because Hypothesis validates every new strategy before its first draw."""
     return st.sampled_from(values)
 

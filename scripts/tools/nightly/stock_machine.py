@@ -10,6 +10,7 @@ import os
 import shutil
 import subprocess
 import sys
+import sysconfig
 import tempfile
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from scripts.tools.release.wheel import copy_source
 
 # Root's own Python may lie in a folder that other users cannot read.
 SYSTEM_PROGRAMS = ("/usr/local/bin", "/usr/bin", "/bin")
+PYTHON = f"python{sysconfig.get_python_version()}"
 AS_ORDINARY_USER = ROOT / ".ci" / "as-ordinary-user"
 TIME_ZONE = "Pacific/Kiritimati"  # UTC+14, where the date differs from UTC's for most of the day.
 YEARS_AHEAD = 9
@@ -58,9 +60,9 @@ def run_first_tier(home: Path) -> int:
     environment = environment_of(home)
     as_user = [str(AS_ORDINARY_USER), str(home)]
     # The installation needs the real clock, because the registries' certificates expire.
-    installation = subprocess.run([*as_user, "python3", "-c", INSTALL], env=environment, check=False)
+    installation = subprocess.run([*as_user, PYTHON, "-c", INSTALL], env=environment, check=False)
     if installation.returncode:
-        print("The installation for an ordinary user failed. On Debian and Ubuntu, it needs python3-venv")
+        print(f"The installation for an ordinary user failed. It needs {PYTHON} and npm in {SYSTEM_PROGRAMS}")
         return 2
     (packages,) = export.glob(".venv/lib/python*/site-packages")
     (packages / "sleep_by_select.pth").write_text(SLEEP_BY_SELECT)

@@ -41,6 +41,8 @@ def check_machine() -> str:
     """Return the reason why the drill cannot run on this machine, or "" if it can."""
     if os.geteuid() or platform.freedesktop_os_release()["ID"] != "debian":
         return "it needs root on Debian: use a virtual machine"
+    if sys.base_prefix == "/usr":
+        return "it copies its Python into the hosts: make .venv with a Python that has a folder of its own"
     missing = [package for name, package in PROGRAMS.items() if not shutil.which(name)]
     return f"install its tools first: apt-get install {' '.join(missing)}" if missing else ""
 

@@ -9,6 +9,7 @@ import shutil
 import signal
 import ssl
 import subprocess
+import sys
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -17,7 +18,16 @@ import yaml
 
 from deskraft.client._sync_client import Client
 from scripts.tools.cluster.cluster import ROOT
-from scripts.tools.operator_drill.hosts import BUILD, LOG, WAIT_SECONDS, bootstrap, expect, run, wait
+from scripts.tools.operator_drill.hosts import (
+    BUILD,
+    LOG,
+    WAIT_SECONDS,
+    add_python,
+    bootstrap,
+    expect,
+    run,
+    wait,
+)
 from scripts.tools.operator_drill.runbook_runner import PASSWORD
 
 DOCKER = ROOT / "deploy/docker"
@@ -27,8 +37,11 @@ NODES = ("n1", "n2", "n3")
 
 
 def build() -> None:
-    """Build the image on a debootstrap root file system of the Dockerfile's Debian release, and unpack it into `IMAGE`."""
-    (suite,) = re.findall(r"BASE=debian:(\w+)", (DOCKER / "Dockerfile").read_text())
+    """Build the image and unpack it into `IMAGE`.
+
+    The Dockerfile's Debian release with this machine's Python stands in for the base image.
+    """
+    (suite,) = re.findall(r"BASE=python:\S+-slim-(\w+)", (DOCKER / "Dockerfile").read_text())
     bootstrap(suite, BUILD / suite)
     storage = BUILD / "storage"
     run("rm", "-rf", storage, IMAGE, MANIFEST)
@@ -37,6 +50,9 @@ def build() -> None:
     )
     base = buildah("from", "scratch").strip()
     buildah("add", base, BUILD / suite, "/")
+    mounted = Path(buildah("mount", base).strip())
+    add_python(mounted)
+    run("ln", "-sfn", Path(sys.executable).resolve(), mounted / "usr/bin/python3")
     buildah("commit", "--rm", base, "localhost/base")
     trust = []
     # Make pip in the build trust the same certificate authorities as this machine.

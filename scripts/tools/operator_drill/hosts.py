@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import secrets
 import subprocess
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -99,6 +100,11 @@ def bootstrap(suite: str, root: Path) -> None:
     _DRAFT.rename(root)
 
 
+def add_python(root: Path) -> None:
+    """Copy this machine's Python into a root file system, at the same path."""
+    run("cp", "-a", "--parents", Path(sys.base_prefix).resolve(), root)
+
+
 def make_server(suite: str) -> None:
     """Create `SERVER`, the hosts' root file system, unless it exists."""
     if not SERVER.exists():
@@ -118,6 +124,7 @@ def make_server(suite: str) -> None:
             echo KexAlgorithms curve25519-sha256 > /root/.ssh/config
         """
         run(*_APART, "chroot", _DRAFT, *CLEAN, "sh", "-ec", script)
+        add_python(_DRAFT)
         _DRAFT.rename(SERVER)
 
 

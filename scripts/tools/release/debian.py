@@ -1,6 +1,6 @@
 """Builds the Debian package: the wheel and its pinned dependencies in /opt/deskraft.
 
-The package targets the distribution and architecture of the machine that builds it.
+The package targets the distribution, architecture and Python of the machine that builds it.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def run(*words: str | Path) -> str:
 
 def build(wheel: Path, folder: Path, *, fast: bool = False) -> Path:
     """Build the package in `folder` and return its path. `fast` uses minimal compression. Raise CalledProcessError on failure."""
-    python = Path("/usr/bin/python3").resolve()
+    python = Path(sys.executable).resolve()
     version, architecture = wheel.name.split("-")[1], run("dpkg", "--print-architecture")
     version = version.replace(".dev", "~dev")  # dpkg sorts a version with a tilde before the final release.
     package = folder / f"deskraft_{version}_{architecture}.deb"
@@ -54,11 +54,12 @@ def build(wheel: Path, folder: Path, *, fast: bool = False) -> Path:
         text = Template(control.read_text(encoding="utf-8")).substitute(
             version=version,
             architecture=architecture,
-            python=python.name,
             libc=platform.libc_ver()[1],
             size_kib=run("du", "-sk", root).split()[0],
         )
         control.write_text(text, encoding="utf-8")
+        preinst = control.with_name("preinst")
+        preinst.write_text(preinst.read_text().replace("@PYTHON@", str(python)))
         run("chmod", "-R", "u+w,go-w,a+rX", root)
         run("dpkg-deb", "--root-owner-group", "-Zzstd", "-z1" if fast else "-z9", "--build", root, package)
     return package

@@ -128,8 +128,7 @@ class MailServer:
     async def hang_up(self) -> None:
         """End all connections, and let their clients notice that."""
         for session in self.sessions:
-            # Python 3.11.2 fails to abort a TLS transport that is closed already.
-            if session.transport is not None and not session.transport.is_closing():
+            if session.transport is not None:
                 cast(asyncio.Transport, session.transport).abort()
         await asyncio.sleep(0.005)
 

@@ -13,7 +13,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from deskraft.node.errors import FailStopError, OtherProgramError, StorageError
 from deskraft.node.pipeline import OnJournal, OnThread, Pause, Pipeline, Sequence, Work
@@ -36,7 +36,6 @@ from scripts.tools.simulator.nemesis import rare_failpoints
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
 
-T = TypeVar("T")
 
 TICK_SECONDS = 0.06
 
@@ -114,7 +113,7 @@ class SimNode(VirtualMember):
         self.stopped_because = None
         try:
             self._start()
-        except (SimulatedCrashError, OSError):
+        except SimulatedCrashError, OSError:
             self._die()
         except OtherProgramError as error:
             self.stopped(str(error), error)
@@ -282,7 +281,7 @@ class SimNode(VirtualMember):
         bounds = (0.05, 0.6) if slow else (0.0001, 0.003)
         return self.disk_seconds + self.world.rng.uniform(*bounds)
 
-    def _call(
+    def _call[T](
         self,
         call: Callable[[], T],
         succeeded: Callable[[T], None],

@@ -182,6 +182,6 @@ def code_version() -> str:
             check=True,
             text=True,
         )
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return "unknown"
     return described.stdout.strip()

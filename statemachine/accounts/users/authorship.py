@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from itertools import islice
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -17,8 +16,6 @@ from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.limits import ERASED_AUTHOR_ROWS_PER_ENTRY
 from deskraft.statemachine.store.authors import AuthorIndex
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-
-Key = TypeVar("Key")
 
 ROW_WORK = 6  # Work units for rewriting one row.
 
@@ -30,7 +27,7 @@ def anonymise_next(tables: Tables) -> None:
         _anonymise(tables, tables.passes.authors, tables.passes.anonymise_author)
 
 
-def _anonymise(tables: Tables, index: AuthorIndex[Key], rewrite: Callable[[Key, str], int]) -> None:
+def _anonymise[Key](tables: Tables, index: AuthorIndex[Key], rewrite: Callable[[Key, str], int]) -> None:
     """Anonymise a bounded number of rows of one erased author.
 
     `rewrite` returns how many rows it replaced.

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Hashable, Sequence
 from operator import attrgetter
-from typing import Generic, TypeVar
 
 from msgspec.structs import replace
 
@@ -27,8 +26,6 @@ from deskraft.statemachine.booking.past.model import (
 from deskraft.statemachine.limits import MAX_PAST_ROWS, MAX_PAST_ROWS_EACH, MAX_PAST_SPACE_ROWS
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules
 from deskraft.statemachine.spaces.spaces.overrides import passes_choice
-
-Row = TypeVar("Row", PastTerms, PastPricing, PastOpening, PastSeat, PastZone)
 
 
 class Replaced:
@@ -75,7 +72,7 @@ class Replaced:
             records.clear()
 
 
-class Log(Generic[Row]):
+class Log[Row: (PastTerms, PastPricing, PastOpening, PastSeat, PastZone)]:
     """Numbered rows, oldest first, with an index by subject. A full log evicts its oldest row."""
 
     def __init__(self, subject_of: Callable[[Row], Hashable], most: int) -> None:

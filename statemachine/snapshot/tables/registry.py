@@ -6,7 +6,7 @@ A loader checks the invariants (no duplicate key, no row without its owner) and 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from msgspec import Raw
 from msgspec.msgpack import Decoder
@@ -16,8 +16,7 @@ from deskraft.statemachine.store.frozen_view import FrozenTable
 from deskraft.statemachine.store.pre_images import PreImages
 from deskraft.statemachine.store.tables import Tables
 
-Row = TypeVar("Row")
-Load = Callable[[Tables, Row], None]
+type Load[Row] = Callable[[Tables, Row], None]
 Freeze = Callable[[Tables, PreImages], FrozenTable[Any]]
 
 
@@ -34,7 +33,7 @@ class TableSpec(NamedTuple):
 DECLARED: dict[str, TableSpec] = {}
 
 
-def table(
+def table[Row](
     name: str, row_type: type[Row], freeze: Freeze, personal: PersonalData | None
 ) -> Callable[[Load[Row]], Load[Row]]:
     """Return a decorator that registers a table, with the decorated function as its row loader."""

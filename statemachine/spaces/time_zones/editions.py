@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -14,8 +14,6 @@ from deskraft.statemachine.spaces.spaces.closing import first_cell, offset_at
 from deskraft.statemachine.spaces.spaces.model import Offsets
 from deskraft.statemachine.spaces.time_zones.model import ZoneData, ZoneShift
 from deskraft.statemachine.store.tables import Tables
-
-Range = TypeVar("Range", Alternative, Booking)
 
 
 def position_of(revision: str) -> tuple[int, ...]:
@@ -114,7 +112,7 @@ class Editions(NamedTuple):
             return cell
         return first_cell(self.current, cell + offset)
 
-    def retimed(self, used: Offsets, cells: Range) -> Range:
+    def retimed[Range: (Alternative, Booking)](self, used: Offsets, cells: Range) -> Range:
         """Return a range with both ends at `cell_now`.
 
         The result is empty if the clocks now skip all of it.

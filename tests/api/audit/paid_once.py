@@ -116,7 +116,7 @@ class PaidOnce:
         costs = [self._cost(day, unit, login, booking) for login, booking in owned]
         payers = [self._payers(day, login, booking) for login, booking in owned]
         misfits = []
-        for shares in product(*map(_ways_to_share, payers, costs)):
+        for shares in product(*map(_ways_to_share, payers, costs, strict=True)):
             misfits.append([])
             for login, amount in charged.items():
                 own = [cost for payer, cost in chain(*shares) if payer == login]

@@ -17,7 +17,7 @@ import zoneinfo
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
-from typing import Any, TypeVar, get_args
+from typing import Any, get_args
 
 import pytest
 import rjsmin
@@ -46,7 +46,6 @@ from tests.api.support.page_files import WEB
 
 BOOKINGS = "/api/v1/bookings"
 LOGIN = "/api/v1/auth/login"
-T = TypeVar("T")
 AT_TEN = {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-01T10:00:00+03:00"}
 
 
@@ -56,8 +55,8 @@ def test_every_state_machine_error_code_has_a_problem_type() -> None:
 
 # Request bodies.
 
-# From Python 3.14 on, the JSON parser nests as deep as the stack allows, so these bodies fail type validation instead.
-TOO_DEEP = (422, "invalid-body") if sys.version_info >= (3, 14) else (400, "broken-json")
+# The JSON parser nests as deep as the stack allows, so these bodies fail type validation instead.
+TOO_DEEP = (422, "invalid-body")
 
 
 @pytest.mark.parametrize(
@@ -658,7 +657,7 @@ async def test_total_unsent_response_bytes_are_bounded(
         await runner.cleanup()
 
 
-async def _until(found: Callable[[], T]) -> T:
+async def _until[T](found: Callable[[], T]) -> T:
     async with asyncio.timeout(10):
         while not (result := found()):  # noqa: ASYNC110 - there is no event to wait on for socket state
             await asyncio.sleep(0.01)

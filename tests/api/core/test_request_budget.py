@@ -35,7 +35,7 @@ def no_real_pauses(monkeypatch):
 
 @dataclass
 class Request:
-    loop: "Loop"
+    loop: Loop
     name: str
     deadline: float
     is_reading: bool = False

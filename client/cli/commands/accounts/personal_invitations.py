@@ -8,7 +8,7 @@ import re
 import shlex
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -21,13 +21,12 @@ if TYPE_CHECKING:
     from deskraft.client.accounts import PersonalInvitation, SkippedPerson
     from deskraft.client.models import User
 
-AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 
 # Matches where a spreadsheet formula could start, to prevent CSV injection (as in api/core/spreadsheet.py).
 _FORMULA = re.compile(r"""(^|[,;\t\r\n])(?=[\s"']*+[=+\-@＝＋－＠])""")
 
 
-def sending_options(command: AnyCommand) -> AnyCommand:
+def sending_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     """Add the --language and --links options to a command, as the parameters `language` and `links_file`."""
     command = click.option(
         "--links",

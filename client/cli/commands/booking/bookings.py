@@ -321,7 +321,7 @@ async def _spaces_if_any(client: Client) -> dict[str, Space]:
     try:
         async with asyncio.timeout(SPACES_SECONDS):
             return await _spaces(client)
-    except (Refused, NoNodeAnswers, TimeoutError):
+    except Refused, NoNodeAnswers, TimeoutError:
         return {}
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import count
+from typing import Any
 
 import click
 
 from deskraft.client.cli import context
-from deskraft.client.cli.context import AnyCommand
 from deskraft.client.models import Member
 
 RAFT_PORT, API_PORT = 7001, 8001
@@ -26,7 +26,7 @@ def split_host(text: str) -> tuple[str, str | None, str | None]:
     return host.strip("[]"), api_port, raft_port
 
 
-def with_address_options(command: AnyCommand) -> AnyCommand:
+def with_address_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     """Add `--host`, `--raft` and `--api` to a command."""
     command = click.option(
         "--api", metavar="HOST[:PORT]", help="The address for clients, if it is not that of --host."

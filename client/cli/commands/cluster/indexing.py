@@ -44,6 +44,6 @@ async def _indexing(client: Client, url: str) -> str:
     """
     try:
         diagnosis = await client.diagnosis(url)
-    except (NoNodeAnswers, Refused):
+    except NoNodeAnswers, Refused:
         return ""
     return f"{diagnosis.archive_indexed_rows} of {diagnosis.archive_rows}" if diagnosis.is_indexing else ""

@@ -10,13 +10,12 @@ import os
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import click
 import msgspec
 
 from deskraft.client.cli import context, terminal
-from deskraft.client.cli.context import AnyCommand
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import Changed, Cluster
 from deskraft.wire.learners import TWO_VOTERS, stays_learner
@@ -59,7 +58,7 @@ class Folder(Protocol):
         """Write the folder. Raises `FolderError`."""
 
 
-def with_folder_options(command: AnyCommand) -> AnyCommand:
+def with_folder_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     """Add `--config`, `--out` and `--learner` to a command."""
     command = click.option(
         "--learner/--voter",
@@ -146,8 +145,8 @@ class Joining:
         config = self.config or Path("cluster.yml")
         if not os.path.exists(config):
             raise FolderError(f"there is no {config}")
-        create: Callable[[Path, Path | None, str, Cluster], Folder]
-        create = click.get_current_context().meta[FOLDER_CLASS]
+        meta = click.get_current_context().meta
+        create: Callable[[Path, Path | None, str, Cluster], Folder] = meta[FOLDER_CLASS]
         folder = create(config, self.out, self.member_id, cluster)
         if folder.was_learner and self.member_id in _voters(cluster):
             # The change takes the vote away for a while, and a repeated command would then believe the folder.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -25,7 +25,6 @@ KINDS = (
     "promoted",
     "reminder",
 )
-AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 
 _SPACE = click.option(
     "--space",
@@ -36,7 +35,7 @@ _SPACE = click.option(
 )
 
 
-def _text(command: AnyCommand) -> AnyCommand:
+def _text[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     for option in (
         click.option("--opening", help="The first sentences of the email; '' for the default."),
         click.option("--subject", help="The subject of the email; '' for the default."),

@@ -7,7 +7,7 @@ from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 import msgspec
@@ -17,8 +17,6 @@ from deskraft.client.cli import context, terminal
 from deskraft.client.private_files import write_private
 from deskraft.wire.problems import LineView, ReadingView
 from deskraft.wire.tables import CHANGED_SINCE, IMPORT_AGAIN, KEEP_BOTH, LOWER_SOLD, ImportView, RowView
-
-AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 
 _DELIMITERS = {",": "commas", ";": "semicolons", "\t": "tabs", "|": "vertical bars"}
 _ORDERS = {"dmy": "day, month, year", "mdy": "month, day, year", "ymd": "year, month, day"}
@@ -46,7 +44,7 @@ _LATER = "later"  # The choice that leaves a held row's question open.
 _UNCHANGED_SHOWN = 3
 
 
-def reading_options(command: AnyCommand) -> AnyCommand:
+def reading_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     """Add the file parsing options (--sheet, --encoding, --date-order, --column, --answer) to a command."""
     for option in (
         click.option(

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 import click
 
@@ -41,7 +41,6 @@ _NEXT = {
     "too-many-affected": "Close or retire less at a time, or keep them: --if-affected keep",
 }
 
-AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 Change = Callable[[Premises, dict[str, Any]], Awaitable[SpaceChange]]
 
 
@@ -50,7 +49,7 @@ OPEN_CLOSED = click.option(
 )
 
 
-def changing(command: AnyCommand) -> AnyCommand:
+def changing[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     """Add the --dry-run, --reason and --if-affected options to a command that may affect bookings."""
     for option in (
         click.option(

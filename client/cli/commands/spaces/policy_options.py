@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
 from deskraft.client.models import Override, Policy, PolicyWarning
-
-Command = TypeVar("Command", bound=Callable[..., Any])
 
 _NUMBERS = {
     "horizon-days": "How far ahead people can book.",
@@ -26,7 +24,7 @@ _NUMBERS = {
 }
 
 
-def limit_options(command: Command) -> Command:
+def limit_options[Command: Callable[..., Any]](command: Command) -> Command:
     """Add an option for each booking limit to a command. An omitted option has the value None."""
     for name, explanation in reversed(_NUMBERS.items()):
         command = click.option(f"--{name}", type=click.IntRange(0), help=explanation)(command)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from datetime import datetime, time, timedelta
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 from zoneinfo import ZoneInfo
 
 import click
@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 _ATTRIBUTES = completion.ATTRIBUTE
-
-AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
 
 
 @click.group()
@@ -52,7 +50,7 @@ async def _fields(premises: Premises, space_id: str, given: Sequence[str]) -> di
     return values
 
 
-def _describing(command: AnyCommand) -> AnyCommand:
+def _describing[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
     pair = (click.IntRange(0), click.IntRange(0))
     for option in (
         click.option("--capacity", type=click.IntRange(1), metavar="PEOPLE", help="The capacity of a room."),

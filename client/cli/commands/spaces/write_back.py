@@ -27,7 +27,7 @@ def with_limits(entries: list[Json], key: str, name: str, changes: Mapping[str, 
 
     An entry keeps its position and a new one comes last, because an earlier group goes over a later one.
     """
-    by_name = {entry[key]: entry | {"policy": {}} for entry in entries}
+    by_name: dict[str, dict[str, Any]] = {entry[key]: entry | {"policy": {}} for entry in entries}
     if changes:
         by_name[name] = entry_named(entries, key, name) | {"policy": dict(changes)}
     else:

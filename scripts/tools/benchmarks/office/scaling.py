@@ -78,7 +78,9 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             for people, system in product(PEOPLE, systems[:: -1 if number % 2 else 1]):
                 rates[people, system.name].append(await _rate(system, people, chosen.seconds / chosen.rounds))
     figures: dict[str, float] = {}
-    peaks = {shape: list(map(max, *(rates[people, shape] for people in PEOPLE))) for shape in SHAPES}
+    peaks = {
+        shape: list(map(max, *(rates[people, shape] for people in PEOPLE), strict=True)) for shape in SHAPES
+    }
     for shape, rounds in peaks.items():
         ratios = paired.ratios(rounds, peaks["three"])
         summary = {

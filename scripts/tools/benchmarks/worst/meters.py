@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import resource
 import sys
 from collections.abc import Iterator
@@ -70,9 +69,6 @@ class LineMeter(Meter):
             frame.f_trace_opcodes, frame.f_trace_lines = self.opcodes, not self.opcodes
             return count
 
-        if (own_frame := inspect.currentframe()) is not None:
-            # Python 3.12 requires this flag to be set before `settrace`.
-            own_frame.f_trace_opcodes = self.opcodes
         before = sys.gettrace()
         sys.settrace(enter)
         try:

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import asdict
 from functools import partial
 from multiprocessing.connection import Connection
-from typing import TypeVar
 
 from deskraft.demo import log_progress
 from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
@@ -34,8 +33,6 @@ from scripts.tools.benchmarks.worst.sizes import SIZES
 
 TARGET_MS = 50.0
 
-Result = TypeVar("Result")
-
 
 def names(parts: Iterable[str] = ("",)) -> list[str]:
     """Return the names of the cases that contain any of `parts`, ignoring case."""
@@ -54,7 +51,7 @@ def measure(
         yield from in_fork(partial(requests.measure, cases, office, meter)).items()
 
 
-def in_fork(task: Callable[[], Result]) -> Result:
+def in_fork[Result](task: Callable[[], Result]) -> Result:
     """Run `task` in a forked copy of this process and return its result."""
 
     def child(pipe: Connection) -> None:

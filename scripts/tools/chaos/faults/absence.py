@@ -98,7 +98,7 @@ async def write_backlog(
         folders = [data_dir.with_name(id_) for id_ in others]
         before = [_filled_bytes(folder) + SEGMENT_BYTES for folder in folders]
         give_up_at = time.monotonic() + WRITTEN_SECONDS
-        while (written := max(map(sub, map(_filled_bytes, folders), before))) < BACKLOG_BYTES:
+        while (written := max(map(sub, map(_filled_bytes, folders), before, strict=True))) < BACKLOG_BYTES:
             if time.monotonic() > give_up_at:
                 raise FaultSetupError(
                     f"the log grew by only {max(0, written) >> 20} MiB in {WRITTEN_SECONDS:.0f} s"

@@ -67,7 +67,7 @@ async def _anonymous_client(address: str) -> AsyncIterator[Callable[..., Awaitab
             try:
                 async with session.request(method, node.url + path, json=body, headers=named) as answer:
                     return answer.status, await answer.json(content_type=None)
-            except (aiohttp.ClientError, TimeoutError, OSError, ValueError):
+            except aiohttp.ClientError, TimeoutError, OSError, ValueError:
                 return 0, None
 
         yield send

@@ -26,7 +26,7 @@ async def archive_metrics(cluster: ProcessCluster, node: NodeProcess) -> dict[st
     try:
         async with cluster.session.get(f"{node.url}/metrics") as answer:
             return {name: int(value) for name, value in _METRIC.findall(await answer.text())}
-    except (aiohttp.ClientError, TimeoutError):
+    except aiohttp.ClientError, TimeoutError:
         return {}
 
 

@@ -9,7 +9,6 @@ import shutil
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path
-from typing import TypeVar
 
 from deskraft.client._async_client import Client
 from deskraft.client.errors import DeskraftError, NoNodeAnswers, Refused
@@ -18,10 +17,9 @@ from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProce
 
 RETRY_SECONDS = 0.2
 TRANSIENT = ("change-pending", "not-caught-up", "member-alive", "would-lose-quorum", "overloaded")
-T = TypeVar("T")
 
 
-async def patiently(request: Callable[[], Awaitable[T]]) -> T:
+async def patiently[T](request: Callable[[], Awaitable[T]]) -> T:
     """Call `request`, retrying for up to READY_SECONDS while the cluster is unreachable or returns a transient error."""
     give_up_at = time.monotonic() + READY_SECONDS
     while True:

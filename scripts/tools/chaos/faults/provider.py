@@ -48,7 +48,7 @@ async def misbehave(nemesis: Nemesis, seconds: float) -> None:
             return await sign_on(
                 nemesis.rng.choice(nemesis.cluster.urls), nemesis.rng.choice(nemesis.cluster.urls), name, fail
             )
-        except (aiohttp.ClientError, TimeoutError):
+        except aiohttp.ClientError, TimeoutError:
             return "no answer"
         finally:
             idp.claims, idp.sign, idp.trouble = claims, sign, ""

@@ -220,5 +220,5 @@ def _is_traced(pid: int) -> bool:
     try:
         threads = list(Path(f"/proc/{pid}/task").iterdir())
         return bool(threads) and all("TracerPid:\t0\n" not in (t / "status").read_text() for t in threads)
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False  # A thread, or the whole process, has just exited.

@@ -155,5 +155,5 @@ def as_text(rows: Sequence[Row], columns: int) -> str:
 
 def _aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    head, *body = ("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
+    head, *body = ("  ".join(map(str.ljust, row, widths, strict=True)).rstrip() for row in rows)
     return [head, "  ".join("-" * width for width in widths), *body]

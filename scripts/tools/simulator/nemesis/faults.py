@@ -29,7 +29,7 @@ import random
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.nemesis.failpoints import points
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from scripts.tools.simulator.member import SimNode
     from scripts.tools.simulator.world import World
 
-    Strike: TypeAlias = Callable[[World, Fault, SimNode, random.Random], None]
+    type Strike = Callable[[World, Fault, SimNode, random.Random], None]
 
 # `node.raft.cluster_clock` discards the samples of a skewed clock within this time.
 CLOCK_SETTLES_SECONDS = 3.5

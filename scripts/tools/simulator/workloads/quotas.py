@@ -7,7 +7,7 @@ count different bookings.
 from __future__ import annotations
 
 import random
-from typing import TypeVar, cast
+from typing import cast
 
 from msgspec import Struct
 from msgspec.structs import asdict, astuple, replace
@@ -61,7 +61,6 @@ Range = tuple[int, int]
 Held = tuple[
     Range, ...
 ]  # A booking's time range, plus its approved range while a move awaits approval. The longer one counts.
-T = TypeVar("T")
 
 
 def period_of(cell: int, period: tuple[int, int]) -> Range:
@@ -71,7 +70,7 @@ def period_of(cell: int, period: tuple[int, int]) -> Range:
     return first, first + length
 
 
-def dated(value: T) -> T:
+def dated[T](value: T) -> T:
     """Return a copy of the command with the week and month filled into the grid of every `BookSeat`, as the API would do."""
     if isinstance(value, BookSeat):
         week, month = period_of(value.start_cell, WEEK), period_of(value.start_cell, MONTH)
