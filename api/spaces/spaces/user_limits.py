@@ -72,10 +72,10 @@ def limits_json(
     if owner_id in state.departures.by_user:
         state = as_known_to(state, actor_id, owner_id)
         is_gone = state.departures.is_gone_on(owner_id, day.toordinal())
-    if not (state.spaces.rules or state.accounts.own_limits or is_gone):
+    own_limits = state.accounts.own_limits.get(owner_id)
+    if not (space.id in state.spaces.rules or state.spaces.exclusive or own_limits or is_gone):
         return b""
     policy = policies.policy_for(state, owner_id, space.id) or NO_POLICY
-    own_limits = state.accounts.own_limits.get(owner_id)
     pays = is_required_somewhere(state, owner_id, space.id)
     is_unlimited = (
         policy == NO_POLICY
@@ -124,11 +124,13 @@ def _made(
         state, context, actor_id, owner_id, _cheapest_slot(state, owner_id, first_slot, count, now_ms)
     )
     is_exempt = actor_id != "" and policies.is_administrator(state, actor_id)
-    zone_user_id = policies.whose_zones(state, actor_id, owner_id, space.id)
-    shown = [seat.id for seat in seats_shown(state, space, zone_user_id)] if payer else []
-    unpaid = [seat_id for seat_id in shown if payer and payer.check_seat(seat_id)]
-    desks_first = sorted(shown, key=lambda seat_id: state.spaces.is_room(space.id, seat_id))
-    no_pass = payer.check_all_seats(desks_first) if payer else None
+    unpaid, no_pass = [], None
+    if payer:
+        zone_user_id = policies.whose_zones(state, actor_id, owner_id, space.id)
+        shown = [seat.id for seat in seats_shown(state, space, zone_user_id)]
+        unpaid = [seat_id for seat_id in shown if payer.check_seat(seat_id)]
+        desks_first = sorted(shown, key=lambda seat_id: state.spaces.is_room(space.id, seat_id))
+        no_pass = payer.check_all_seats(desks_first)
     room_id = min(state.spaces.rooms.get(space.id, ()), default="")
 
     def place(first: int, slots: int) -> BookSeat:
