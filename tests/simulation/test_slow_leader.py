@@ -232,8 +232,12 @@ def test_leader_stays_during_uploads_on_equal_supported_links(members, round_tri
         link.loss = 0.01
     for node in [world.leader, *world.followers][:uploads]:
         traffic.upload(node, parts=8)
+    leader, deadline = world.leader, world.now + max(PROMISED_SECONDS, 12 * uploads)
     assert stays(world)
-    assert traffic.missing_parts == 0
+    # The uploads share the leader's line. Three take 23 to 32 seconds, depending on which packets are lost.
+    while traffic.missing_parts:
+        assert world.leader is leader and world.now < deadline
+        world.wait(1)
 
 
 @with_and_without_fix
