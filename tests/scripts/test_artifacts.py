@@ -95,3 +95,22 @@ def test_package_keeps_only_the_interpreter_among_its_scripts(tmp_path):
     (tmp_path / "__pycache__/vba_extract.cpython-311.pyc").touch()
     remove_scripts(tmp_path)
     assert [path.name for path in tmp_path.iterdir()] == ["python"]
+
+
+@pytest.mark.parametrize(
+    ("action", "python", "is_refused"),
+    [
+        ("install", sys.executable, False),
+        ("install", "/missing/python", True),
+        ("upgrade", "/missing/python", True),
+        ("abort-upgrade", "/missing/python", False),
+    ],
+    ids=["present", "missing", "missing-at-upgrade", "rollback"],
+)
+def test_package_refuses_a_host_without_its_python(action, python, is_refused):
+    script = (DEPLOY / "debian/preinst").read_text().replace("@PYTHON@", python)
+    as_this_user = 'setpriv() { shift 3; "$@"; }\n'
+    ended = subprocess.run(
+        ["sh", "-c", as_this_user + script, "preinst", action], capture_output=True, text=True
+    )
+    assert (ended.returncode == 1, f"needs {python}" in ended.stderr) == (is_refused, is_refused)
