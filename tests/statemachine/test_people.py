@@ -473,16 +473,16 @@ def test_random_commands_keep_replicas_equal_and_one_admin_active(data: st.DataO
     other = World(restore(one.state.freeze().chunks()), populated=False)
     other.requests = one.requests
     booked = 0
-    for number in range(data.draw(st.integers(3, 14), "entries")):
-        command = data.draw(_COMMANDS, "command")
-        session = data.draw(_SESSIONS, "session")
+    for number in range(data.draw(st.integers(3, 14), label="entries")):
+        command = data.draw(_COMMANDS, label="command")
+        session = data.draw(_SESSIONS, label="session")
         living = one.state.accounts.sessions.get(session)
         scope = living.user_id if living is not None else "ann"
         if isinstance(command, tuple):
             start = FREE_CELL + command[0] * HOUR
             command = one.booking(f"b{booked}", f"A{command[1]}", start, grid=one.grid((OPEN_CELL, 14)))
             booked += 1
-        if data.draw(st.booleans(), "restored"):
+        if data.draw(st.booleans(), label="restored"):
             other.state = restore(other.state.freeze().chunks())
         terms: dict[str, object] = {"scope": scope, "session": session, "key": f"k{number}"}
         first = one.do(command, **terms)

@@ -61,7 +61,7 @@ def test_apply_is_deterministic_through_snapshots(batches: list[Batch], data: st
     straight, broken = state_at(), state_at()
     for index, batch in enumerate(batches, 1):
         one = straight.apply(index, encoded(batch))
-        if data.draw(st.booleans(), "restored before"):
+        if data.draw(st.booleans(), label="restored before"):
             broken = restore(broken.freeze().chunks())
         other = broken.apply(index, encoded(batch))
         assert one == other
