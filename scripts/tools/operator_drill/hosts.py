@@ -102,7 +102,10 @@ def bootstrap(suite: str, root: Path) -> None:
 
 def add_python(root: Path) -> None:
     """Copy this machine's Python into a root file system, at the same path."""
-    run("cp", "-a", "--parents", Path(sys.base_prefix).resolve(), root)
+    prefix = Path(sys.base_prefix).resolve()
+    target = root / prefix.relative_to("/")
+    target.mkdir(parents=True, exist_ok=True)
+    run("cp", "-a", "--no-target-directory", prefix, target)
 
 
 def make_server(suite: str) -> None:
