@@ -247,3 +247,26 @@ def test_latency_over_delayed_links_is_at_least_one_round_trip(tmp_path: Path) -
     assert set(figures) == {key for key in table.GOALS if table.case_of(key) == "links"}
     # The bound is just below 1 because timers have millisecond resolution.
     assert min(figures.values()) > 0.95
+
+
+@pytest.mark.parametrize("case", ["availability", "history", "mix"])
+async def test_paired_rounds_send_the_newest_tokens(case, monkeypatch):
+    """A renewal ends the earlier access tokens, which the reading scripts have built into their requests."""
+
+    async def renew(system):
+        header = b"Authorization: Bearer %d\r\n" % next(generations)
+        system.world.users[:] = [SimpleNamespace(header=header)] * paired.USERS
+
+    async def loaded_until_rest(_servers, script, world, _seconds):
+        is_newest.append(world.users[0].header in script.next(0)[0])
+        return ()
+
+    generations, is_newest = iter(range(9)), []
+    figures = SimpleNamespace(violations=(), per_second=1, p99_ms=1, cpu_s_per_1000=1)
+    monkeypatch.setattr(paired, "renew", renew)
+    monkeypatch.setattr(paired, "Load", lambda _addresses, _users, script: script)
+    monkeypatch.setattr(paired.over_http, "loaded_until_rest", loaded_until_rest)
+    monkeypatch.setattr(paired.over_http, "figures_of", lambda _case: figures)
+    nodes = Mock(paired.Nodes, addresses=[])
+    await paired.in_turns(case, [paired.System(OURS, nodes, paired.cases.World([]))], 2, 1.0, [])
+    assert is_newest == [True] * 4
