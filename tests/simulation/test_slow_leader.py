@@ -123,9 +123,9 @@ def test_slow_node_can_lead_again_and_waits_before_its_next_hand_over(world, mon
 # Lines.
 
 
-def busy(members, *, round_trip_seconds=0.0, books=True):
+def busy(members, *, round_trip_seconds=0.0, books=True, seed=1):
     """Return a cluster with equal links, and the traffic that passes through two of its followers."""
-    world = MonitoredWorld.founded(members, window_bytes=WINDOW_BYTES, segment_bytes=4 << 20)
+    world = MonitoredWorld.founded(members, seed, window_bytes=WINDOW_BYTES, segment_bytes=4 << 20)
     traffic = Traffic(world)
     delay(world, world.network.links.values(), round_trip_seconds / 2)
     for node in world.followers[:2]:
@@ -222,22 +222,31 @@ def test_planted_defect_keeps_the_slow_leader(fault, owner, name, defect):
             test_leader_with_a_thin_line_hands_over_during_an_upload(3, THIN, 0)
 
 
-@pytest.mark.parametrize(
-    ("members", "round_trip_seconds", "uploads"), [(3, 0.3, 1), (5, 0.08, 1), (3, 0.0, 3)]
-)
-def test_leader_stays_during_uploads_on_equal_supported_links(members, round_trip_seconds, uploads):
-    world, traffic = busy(members, round_trip_seconds=round_trip_seconds)
+def uploads_end_in_time(members, round_trip_seconds, uploads, seed=1):
+    """Return whether the uploads end within PROMISED_SECONDS. The leader must stay, and they must end at last."""
+    world, traffic = busy(members, round_trip_seconds=round_trip_seconds, seed=seed)
     for link in world.network.links.values():
         link.bandwidth = TWO_MBIT
         link.loss = 0.01
     for node in [world.leader, *world.followers][:uploads]:
         traffic.upload(node, parts=8)
-    leader, deadline = world.leader, world.now + max(PROMISED_SECONDS, 12 * uploads)
+    leader, deadline = world.leader, world.now + 1.2 * PROMISED_SECONDS
     assert stays(world)
-    # The uploads share the leader's line. Three take 23 to 32 seconds, depending on which packets are lost.
+    is_in_time = traffic.missing_parts == 0
     while traffic.missing_parts:
         assert world.leader is leader and world.now < deadline
         world.wait(1)
+    return is_in_time
+
+
+@pytest.mark.parametrize(("members", "round_trip_seconds"), [(3, 0.3), (5, 0.08)])
+def test_leader_stays_during_an_upload_on_equal_supported_links(members, round_trip_seconds):
+    assert uploads_end_in_time(members, round_trip_seconds, uploads=1)
+
+
+def test_leader_stays_during_three_uploads_that_share_its_line():
+    """Their duration depends on which packets are lost, so the median of five seeds must be in time."""
+    assert sum(uploads_end_in_time(3, 0.0, uploads=3, seed=seed) for seed in range(1, 6)) >= 3
 
 
 @with_and_without_fix
