@@ -23,11 +23,6 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
     from deskraft.client.models import Space
 
-    # `ParamType` is generic only since click 8.4, so it is not subscripted at run time.
-    _Text = click.ParamType[str]
-else:
-    _Text = click.ParamType
-
 COMPLETE_SECONDS = 1.0
 MAX_OFFERED = 100
 DAYS_OFFERED = 14
@@ -37,7 +32,7 @@ Offers = AsyncIterator[tuple[str, str]]
 Find = Callable[["Client", click.Context, str], Offers]
 
 
-class Known(_Text):
+class Known(click.ParamType[str]):
     """A string parameter that accepts any value, and is completed with values fetched from the cluster."""
 
     name = "text"
@@ -183,7 +178,7 @@ USER, MEMBER, WEBHOOK = Known(_users), Known(_members), Known(_webhooks)
 SINK, LETTER, GROUP = Known(_sinks), Known(_letters), Known(_groups)
 
 
-class _Date(_Text):
+class _Date(click.ParamType[str]):
     """A parameter for a date such as 2026-12-01. Completion offers the upcoming days."""
 
     name = "date"
@@ -217,7 +212,7 @@ ATTRIBUTES = ("monitor", "window", "quiet", "accessible")
 ATTRIBUTE = click.Choice(ATTRIBUTES)
 
 
-class _Having(_Text):
+class _Having(click.ParamType[str]):
     """A seat requirement: an attribute, or a condition on a custom field, such as screen>=27."""
 
     name = "what"
