@@ -63,8 +63,8 @@ def items[**P, T](
     return blocking
 
 
-_END: Any = object()
+_END = sentinel("_END")
 
 
-async def _next[T](items: AsyncIterator[T]) -> T:
+async def _next[T](items: AsyncIterator[T]) -> T | _END:
     return await anext(items, _END)

@@ -50,7 +50,9 @@ class SingleSignOn(BaseClient):
                 else "This cluster has no identity provider",
             )
         verifier = secrets.token_urlsafe(32)
-        challenge = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest()).rstrip(b"=").decode()
+        challenge = base64.urlsafe_b64encode(
+            hashlib.sha256(verifier.encode()).digest(), padded=False
+        ).decode()
         pauses = list(RETRY_SECONDS)
 
         def start_at(server: str) -> str:

@@ -26,7 +26,7 @@ NOTE_SECONDS = 2.0
 
 def text_of(secret: str) -> str:
     """Format a secret from `DerivedSecrets` as an access token, with prefix and checksum."""
-    number = int.from_bytes(base64.urlsafe_b64decode(secret + "="), "big")
+    number = int.from_bytes(base64.urlsafe_b64decode(secret), "big")
     digits = _to_text(number, _SECRET_CHARACTERS)
     return PREFIX + digits + _checksum(digits)
 
@@ -44,7 +44,7 @@ def hash_of_token(text: str) -> bytes | None:
         number = number * len(_DIGITS) + value
     if number >> 8 * _SECRET_BYTES:
         return None
-    secret = base64.urlsafe_b64encode(number.to_bytes(_SECRET_BYTES, "big")).rstrip(b"=").decode()
+    secret = base64.urlsafe_b64encode(number.to_bytes(_SECRET_BYTES, "big"), padded=False).decode()
     return hash_of(secret)
 
 

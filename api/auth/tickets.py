@@ -96,7 +96,7 @@ def read[T: Ticket](services: Services, text: str, kind: type[T]) -> T | None:
     """Decrypt a ticket. Return None if it is forged, expired or not of the type `kind`. Raises `ApiError`."""
     try:
         plain = decrypt(
-            services.secret.keys(_PURPOSE).values(), base64.urlsafe_b64decode(text + "=="), kind.__name__
+            services.secret.keys(_PURPOSE).values(), base64.urlsafe_b64decode(text), kind.__name__
         )
         ticket = None if plain is None else msgpack.decode(plain, type=kind)
     except ValueError:
@@ -113,4 +113,4 @@ def s256(text: str) -> str:
 
 
 def _text(data: bytes) -> str:
-    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+    return base64.urlsafe_b64encode(data, padded=False).decode()

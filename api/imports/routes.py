@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
+from itertools import batched
 from typing import cast
 
 from aiohttp import web
@@ -152,7 +153,7 @@ async def _reviewed(
     """
     replica = context.services.replica
     is_people = body.what == "people"
-    batches = [rows[at : at + ROWS_A_TURN] for at in range(0, len(rows), ROWS_A_TURN)]
+    batches = [list(batch) for batch in batched(rows, ROWS_A_TURN, strict=False)]
     for _ in range(MAX_RESOLUTIONS):
         review = Review(
             replica,
@@ -308,10 +309,9 @@ async def _in_turns(
     items: list[BookFor] = []
     meetings: list[ImportedMeeting] = []
     paid_ids: list[str] = []
-    async for first in paced(range(0, len(rows), BOOKINGS_A_TURN), 1 if len(rows) > BOOKINGS_A_TURN else 0):
-        part = plan_bookings(
-            replica.state, rows[first : first + BOOKINGS_A_TURN], directory, now_ms, paid=body.paid
-        )
+    batches = batched(rows, BOOKINGS_A_TURN, strict=False)
+    async for batch in paced(batches, 1 if len(rows) > BOOKINGS_A_TURN else 0):
+        part = plan_bookings(replica.state, list(batch), directory, now_ms, paid=body.paid)
         command = cast("ImportBookings", part.command)
         items += command.items
         meetings += command.meetings

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
-from itertools import pairwise
+from itertools import batched, pairwise
 
 from msgspec import Struct
 from rich.console import Console
@@ -132,9 +132,9 @@ def _draw_floor(
         if plan.rows:
             out.print(Text("not placed on the plan:", style="dim"))
         per_line = max(1, (out.width - 2) // width)
-        for first in range(0, len(plan.unplaced), per_line):
+        for seat_ids in batched(plan.unplaced, per_line, strict=False):
             line = Text("  ")
-            for seat_id in plan.unplaced[first : first + per_line]:
+            for seat_id in seat_ids:
                 line.append(*_cell(seat_id, states, marks, width))
             out.print(line, no_wrap=True, overflow="crop")
 

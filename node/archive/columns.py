@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from hashlib import blake2s
+from itertools import batched
 from operator import itemgetter
 from typing import NamedTuple
 
@@ -95,8 +96,8 @@ def batches_of(bookings: Iterable[tuple[Booking | Facts, str]]) -> Iterator[Batc
             kinds[booking.space_id, status].append((start, booking.seat_id, cells, lead, person_key(user_id)))
     for kind, rows in kinds.items():
         rows.sort(key=itemgetter(0))
-        for at in range(0, len(rows), BATCH_ROWS):
-            starts, seat_ids, *rest = zip(*rows[at : at + BATCH_ROWS], strict=True)
+        for part in batched(rows, BATCH_ROWS, strict=False):
+            starts, seat_ids, *rest = zip(*part, strict=True)
             seat_indexes = {seat_id: position for position, seat_id in enumerate(dict.fromkeys(seat_ids))}
             seats = [seat_indexes[seat_id] for seat_id in seat_ids]
             yield Batch(*kind, list(seat_indexes), *map(array, _TYPES, (starts, seats, *rest), strict=True))

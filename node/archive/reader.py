@@ -12,6 +12,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Collection, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import cache, cached_property, partial
+from itertools import batched
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -286,8 +287,8 @@ class ArchiveReader:
             ]
 
         blocks = await self._search(view, blocks_of) if view.rows else []
-        for at in range(0, len(blocks), BLOCKS_A_TURN):
-            yield await self._read(partial(read, blocks[at : at + BLOCKS_A_TURN]))
+        for part in batched(blocks, BLOCKS_A_TURN, strict=False):
+            yield await self._read(partial(read, list(part)))
 
     async def batches(self, view: ArchiveView, ranges: Ranges) -> AsyncIterator[Batch]:
         """Yield report batches of the bookings that start in these ranges, from the view's full segments only."""
@@ -304,8 +305,8 @@ class ArchiveReader:
             return index.batches(some, view.redaction)
 
         ids = await self._search(view, ids_of)
-        for at in range(0, len(ids), BATCHES_A_TURN):
-            for batch in await self._search(view, partial(read, ids[at : at + BATCHES_A_TURN])):
+        for part in batched(ids, BATCHES_A_TURN, strict=False):
+            for batch in await self._search(view, partial(read, list(part))):
                 yield batch.beginning_in(*ranges[batch.space_id])
 
     async def taken(

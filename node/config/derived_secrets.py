@@ -52,7 +52,7 @@ class DerivedSecrets:
 
 def _made(key: bytes, opened_id: str) -> str:
     digest = hashlib.blake2b(opened_id.encode(), key=key, digest_size=32).digest()
-    return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
+    return base64.urlsafe_b64encode(digest, padded=False).decode()
 
 
 def hash_of(secret: str) -> bytes:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from hashlib import blake2s
-from types import MappingProxyType
 from typing import Literal, NamedTuple
 
 from msgspec import msgpack
@@ -161,7 +160,7 @@ class ArchiveView(NamedTuple):
     stored: int
     pending: Sequence[Row]
     redaction: Redaction
-    lost: Mapping[int, LostRows] = MappingProxyType({})
+    lost: Mapping[int, LostRows] = frozendict()
 
     @property
     def lost_rows(self) -> int:

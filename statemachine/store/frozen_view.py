@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
-from itertools import chain, islice
+from itertools import batched, chain
 from typing import Any, NamedTuple, Protocol
 
 from deskraft.statemachine.accounts.sessions.model import Session
@@ -94,9 +94,7 @@ def sessions(accounts: AccountStore, before: Mapping[str, list[Session]]) -> Fro
 
 
 def _runs_of[Row](rows: Iterable[Row]) -> Iterator[list[Row]]:
-    remaining = iter(rows)
-    while run := list(islice(remaining, RUN_ITEMS)):
-        yield run
+    return map(list, batched(rows, RUN_ITEMS, strict=False))
 
 
 def _walk_records[Row](

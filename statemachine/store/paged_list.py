@@ -16,7 +16,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterator, Sequence
-from itertools import accumulate, chain, compress, islice
+from itertools import accumulate, batched, chain, compress, islice
 from operator import not_
 
 PAGE_ITEMS = 1024
@@ -192,9 +192,7 @@ class SplicedPages[T]:
             items += self._tail
             self._tail = []
         items[first - start : first - start + count] = kept
-        self._full[low : high + 1] = [
-            tuple(items[at : at + PAGE_ITEMS]) for at in range(0, len(items), PAGE_ITEMS)
-        ]
+        self._full[low : high + 1] = batched(items, PAGE_ITEMS, strict=False)
 
     def view(self) -> View[T]:
         """Return a point-in-time view that later changes do not affect."""
@@ -227,8 +225,7 @@ class View[T]:
         if self._gone:
             are_gone = map(self._gone.__contains__, map(id, chain.from_iterable(self._chunks())))
             items = compress(items, map(not_, are_gone))
-        while run := list(islice(items, size or RUN_ITEMS)):
-            yield run
+        yield from map(list, batched(items, size or RUN_ITEMS, strict=False))
 
     def _chunks(self) -> Iterator[Iterator[T]]:
         remaining = self._length

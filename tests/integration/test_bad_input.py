@@ -175,11 +175,11 @@ def _forged(token: str, secret: Keyring) -> dict[str, str]:
     unsigned = signed.split(".")[1]
 
     def b64(value: dict[str, Any]) -> str:
-        return base64.urlsafe_b64encode(json.dumps(value).encode()).rstrip(b"=").decode()
+        return base64.urlsafe_b64encode(json.dumps(value).encode(), padded=False).decode()
 
     hidden = f"{b64({'alg': 'nOnE', **kid})}.{unsigned}"
     without_kid = f"{b64({'alg': 'HS256', 'typ': 'JWT'})}.{unsigned}"
-    own_mac = base64.urlsafe_b64encode(hmac.digest(key, without_kid.encode(), hashlib.sha256)).rstrip(b"=")
+    own_mac = base64.urlsafe_b64encode(hmac.digest(key, without_kid.encode(), hashlib.sha256), padded=False)
     return {
         "none": jwt.encode(claims, "", "none", kid),
         "none in odd letters": f"{hidden}.",

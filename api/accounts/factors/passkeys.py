@@ -217,8 +217,8 @@ def _descriptors(own: UserFactors | None) -> list[Json]:
 
 
 def _text(data: bytes) -> str:
-    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+    return base64.urlsafe_b64encode(data, padded=False).decode()
 
 
 def _bytes(text: str) -> bytes:
-    return base64.urlsafe_b64decode(text + "==")
+    return base64.urlsafe_b64decode(text)

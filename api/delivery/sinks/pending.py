@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from itertools import batched
 
 from deskraft.node.delivery.transports.webhook import is_wanted
 from deskraft.statemachine.delivery.sinks.model import Sink
@@ -24,7 +25,7 @@ async def pending_count(state: State, sink: Sink) -> int | None:
     if not (webhook.chat or webhook.types or webhook.space_ids):
         return count
     events = state.feed.after(sink.cursor, MAX_EXAMINED)
-    for start in range(0, len(events), EXAMINED_A_TURN):
-        count -= sum(not is_wanted(webhook, event) for _, _, event in events[start : start + EXAMINED_A_TURN])
+    for part in batched(events, EXAMINED_A_TURN, strict=False):
+        count -= sum(not is_wanted(webhook, event) for _, _, event in part)
         await asyncio.sleep(0)
     return count

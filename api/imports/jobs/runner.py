@@ -8,7 +8,7 @@ import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from functools import partial
-from itertools import count, islice
+from itertools import batched, count
 
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.uuid7 import uuid7
@@ -242,8 +242,8 @@ class Job:
         self._advance("importing", 0, review.counts[ADDED] + review.counts[CHANGED] + review.counts[LEFT])
         entries = review.entries()
         size = 1 if review.what == "seats" else PART_ROWS
-        while part := list(islice(entries, size)):
-            if not await self._apply_part(review, part):
+        for part in batched(entries, size, strict=False):
+            if not await self._apply_part(review, list(part)):
                 return False
         # The held rows come last, so that no doubt about an address ends before its answer is applied.
         await self._store_held_rows(review.held)

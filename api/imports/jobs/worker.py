@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from itertools import islice
+from itertools import batched
 from typing import IO, Literal
 
 from msgspec import Struct, msgpack
@@ -161,7 +161,7 @@ def _batches(task: Task, rows: Iterator[Row]) -> Iterator[list[Row]]:
     """Split the rows into batches. Each space's seats form one batch. Raises `LineError`."""
     if task.what == "seats":
         return iter(_groups(rows, lambda row: "" if task.one_space else name_key(row.get("space"))))
-    return iter(lambda: list(islice(rows, task.batch_rows)), [])
+    return map(list, batched(rows, task.batch_rows, strict=False))
 
 
 def _groups(rows: Iterator[Row], key: Callable[[Row], str]) -> Iterable[list[Row]]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import date
+from itertools import batched
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -71,10 +72,10 @@ class Changes:
         leavers = [person for person in self._people.values() if person.has_left]
         staying = [person for person in self._people.values() if not person.has_left]
         people: list[Person | str] = [*expected_ids, *leavers, *staying]
-        for first in range(0, len(people), ROWS_A_TURN):
+        for part in batched(people, ROWS_A_TURN, strict=False):
             ledger = Ledger(new_groups=self._new_groups)
             planned = []
-            for person in people[first : first + ROWS_A_TURN]:
+            for person in part:
                 if isinstance(person, Person):
                     planned.append(self._plan(ledger, Row(person.line, {}, table), person))
                 elif missing := self._plan_missing(ledger, person):

@@ -15,6 +15,7 @@ import random
 import sys
 from collections import Counter, defaultdict
 from datetime import UTC, datetime, timedelta
+from itertools import batched
 from pathlib import Path
 from types import CodeType, FrameType
 from typing import Any, cast
@@ -258,8 +259,8 @@ async def _furnish(site: _Site, people: list[str]) -> None:
                 items.append(
                     {"space_id": "office", "seat_id": seat.id, "starts_at": starts_at, "slots": slots}
                 )
-    for first in range(0, len(items), 20):
-        await site.send("", admin, "/api/v1/bookings/basket", {"items": items[first : first + 20]})
+    for basket in batched(items, 20, strict=False):
+        await site.send("", admin, "/api/v1/bookings/basket", {"items": basket})
 
 
 async def _round(site: _Site, people: list[str], number: int) -> None:

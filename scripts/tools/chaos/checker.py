@@ -22,6 +22,7 @@ import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from itertools import batched
 from pathlib import Path
 
 import aiohttp
@@ -158,7 +159,7 @@ async def final_reads(
 
 
 def _batches(rows: Sequence[tuple[str, str]]) -> list[Sequence[tuple[str, str]]]:
-    return [rows[start : start + SESSIONS_AT_ONCE] for start in range(0, len(rows), SESSIONS_AT_ONCE)]
+    return list(batched(rows, SESSIONS_AT_ONCE, strict=False))
 
 
 class Auditor(HttpWorker):

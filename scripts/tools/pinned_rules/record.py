@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from itertools import batched
 from pathlib import Path
 
 from scripts.tools.pinned_rules import collect, replay
@@ -74,7 +75,7 @@ def _traced_candidates(release: Path, collected: Path) -> Iterator[Recording]:
 
 def _traces(wheel: Path, logs: list[Log]) -> Iterator[list[bytes]]:
     """Yield the wheel's trace of each log. The wheel replays the later logs on another core while the caller examines the earlier ones."""
-    batches = [logs[first : first + LOGS_PER_PROCESS] for first in range(0, len(logs), LOGS_PER_PROCESS)]
+    batches = map(list, batched(logs, LOGS_PER_PROCESS, strict=False))
     with ThreadPoolExecutor(1) as pool:
         for traces in pool.map(partial(replay.traces_of_release, wheel), batches):
             yield from traces

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import batched
 
 from deskraft.statemachine.accounts.revocation.model import TABLE, Access, Cause, Effect
 from scripts.tools.reference.source import table
@@ -26,8 +27,6 @@ def revocation() -> Iterator[str]:
     yield "# What ends which access"
     yield "An event on a service account has the same effect on its secrets as on a person's access tokens."
     yield table(("Word", "Meaning"), ((effect.value, MEANINGS[effect]) for effect in Effect))
-    kinds = list(Access)
-    for first in range(0, len(kinds), KINDS_PER_TABLE):
-        part = kinds[first : first + KINDS_PER_TABLE]
+    for part in batched(Access, KINDS_PER_TABLE, strict=False):
         rows = ((cause.value, *(TABLE[each][cause].value for each in part)) for cause in Cause)
         yield table(("Event", *(each.value for each in part)), rows)

@@ -9,7 +9,7 @@ other random numbers, although the run may still unfold differently.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from itertools import pairwise
+from itertools import batched, pairwise
 from typing import Protocol
 
 from scripts.tools.simulator.runs import Job, Result
@@ -38,8 +38,7 @@ class Minimiser:
     def _first_failing(self, parts: list[list[int]]) -> list[int] | None:
         """Return the first fault subset that reproduces the same kind of violation, or None."""
         untried = [part for part in parts if frozenset(part) not in self._known]
-        for start in range(0, len(untried), self._side_by_side):
-            some = untried[start : start + self._side_by_side]
+        for some in batched(untried, self._side_by_side, strict=False):
             results = list(self._run_many([self._failed.job.with_only(part) for part in some]))
             self.runs += len(results)
             for part, result in zip(some, results, strict=True):

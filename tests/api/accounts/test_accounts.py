@@ -433,11 +433,9 @@ async def test_forged_access_tokens_are_rejected(node: Node) -> None:
     now = node.replica.now_ms() // 1000
 
     def unsigned(alg: str) -> str:
-        head = (
-            base64.urlsafe_b64encode(json.dumps({"alg": alg, "kid": SECRET.active_kid}).encode())
-            .rstrip(b"=")
-            .decode()
-        )
+        head = base64.urlsafe_b64encode(
+            json.dumps({"alg": alg, "kid": SECRET.active_kid}).encode(), padded=False
+        ).decode()
         return f"{head}.{payload}."
 
     long_key = key * 2

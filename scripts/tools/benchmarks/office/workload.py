@@ -10,6 +10,7 @@ import zlib
 from collections.abc import Sequence
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
+from itertools import batched
 from typing import Any
 
 import msgspec
@@ -84,7 +85,7 @@ class Administrator:
                     items.append(
                         {"space_id": office["id"], "seat_id": seat_id, "starts_at": starts_at, "slots": slots}
                     )
-        baskets = [items[at : at + BASKET] for at in range(0, len(items), BASKET)]
+        baskets = list(batched(items, BASKET, strict=False))
 
         async def book() -> None:
             while baskets:

@@ -16,6 +16,7 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
+from itertools import batched
 from typing import Any, NamedTuple
 
 from deskraft.client._async_client import Client
@@ -149,8 +150,8 @@ class Load:
 
     async def join(self) -> None:
         """Register all people and log them in. Raises DeskraftError."""
-        for first in range(0, len(self._members), JOINING_AT_ONCE):
-            await asyncio.gather(*map(self._join, self._members[first : first + JOINING_AT_ONCE]))
+        for members in batched(self._members, JOINING_AT_ONCE, strict=False):
+            await asyncio.gather(*map(self._join, members))
 
     async def _join(self, member: Member) -> None:
         user = await member.client.register(member.login, PASSWORD)

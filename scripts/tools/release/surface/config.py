@@ -16,7 +16,7 @@ from scripts.tools.release.surface.model import Node
 
 SAMPLE = Path(__file__).with_name("every_key.yml")
 Key = tuple[str | int, ...]
-_ABSENT = object()
+_ABSENT = sentinel("_ABSENT")
 _MODE, _DOMAINS = ("bootstrap", "registration"), ("bootstrap", "registration_domains")
 _PAIRS: dict[Key, Key] = {_MODE: _DOMAINS, _DOMAINS: _MODE}
 _RANGE = re.compile(r"between (\d+) and (\d+)$")
