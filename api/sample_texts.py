@@ -1,7 +1,5 @@
 """The texts of the demo's sample data, in English and Russian. The page shows them in the visitor's language (`web/lib/sample_texts.js`)."""
 
-from __future__ import annotations
-
 DEMO = "demo"  # The name of the cluster that `deskraft demo` starts. Its page offers a tour.
 # The id of the group of sample users. Sample texts are translated only if this group exists.
 SAMPLE_GROUP = "sample"

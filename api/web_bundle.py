@@ -13,8 +13,6 @@ A bundle may depend on earlier bundles, which run before it and store their modu
 translation goes into the first bundle whose scripts can ask for it.
 """
 
-from __future__ import annotations
-
 import json
 import posixpath
 import re

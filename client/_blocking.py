@@ -9,10 +9,9 @@ A blocking wrapper class only lists the asynchronous methods that it exposes, so
 `Blocking` holds the wrapped object (`asked`) and the function that runs a coroutine to completion (`run`).
 """
 
-from __future__ import annotations
-
 import functools
 import inspect
+from annotationlib import Format
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from typing import Any, Concatenate, Protocol
 
@@ -57,7 +56,7 @@ def items[**P, T](
         while (item := self.run(_next(items))) is not _END:
             yield item
 
-    signature = inspect.signature(method)
+    signature = inspect.signature(method, annotation_format=Format.STRING)
     returned = str(signature.return_annotation).removeprefix("Async")
     blocking.__signature__ = signature.replace(return_annotation=returned)  # type: ignore[attr-defined]  # read by `inspect`
     return blocking

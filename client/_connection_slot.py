@@ -3,8 +3,6 @@
 aiohttp's own queue is not used, because a wait there cannot be told from a slow node, nor an unsent write from a sent one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -17,8 +17,6 @@ A client whose own event loop is overloaded sends no probes: it cannot time a no
 All requests to a node share its probes. The page does the same in `api/web/lib/hang_detection.js`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import defaultdict, deque

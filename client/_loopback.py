@@ -1,10 +1,10 @@
 """A loopback HTTP listener that receives the browser's redirect after single sign-on (RFC 8252, 7.3)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
+
+lazy from aiohttp import web
 
 Redirect = Callable[[Mapping[str, str]], Awaitable[str | None]]
 
@@ -17,8 +17,6 @@ async def listening(
 
     If `redirect` returns a URL for a request, the browser is redirected there and the future stays pending.
     """
-    from aiohttp import web
-
     callback_query: asyncio.Future[dict[str, str]] = asyncio.get_running_loop().create_future()
 
     async def take(request: web.BaseRequest) -> web.Response:

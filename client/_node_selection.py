@@ -14,17 +14,15 @@ an unrelated host. Such an address is tried last, and gets no token until it has
 not even its member list is believed.
 """
 
-from __future__ import annotations
-
-import ipaddress
 import math
 import re
 from collections import deque
 from collections.abc import Mapping, Sequence
 from random import Random
-from urllib.parse import urlsplit
+lazy import ipaddress
+lazy from urllib.parse import urlsplit
 
-from yarl import URL
+lazy from yarl import URL
 
 REFUSED_PENALTY_SECONDS = 0.25
 SILENT_PENALTY_SECONDS = 2.0

@@ -1,7 +1,5 @@
 """Solves the proof of work that a cluster may require for registration."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from hashlib import sha256

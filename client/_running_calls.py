@@ -1,7 +1,5 @@
 """Ends calls with an error when their client is closed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ The parser is generic: lines may end in CR, LF or CRLF, a byte order mark may co
 message truncated by a disconnect is discarded.
 """
 
-from __future__ import annotations
-
 import codecs
 
 from msgspec import Struct

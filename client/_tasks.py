@@ -1,9 +1,7 @@
 """Runs concurrent requests so that none outlives its caller. One that did could reopen the connections of a closed client."""
 
-from __future__ import annotations
-
-import asyncio
 from collections.abc import Coroutine, Iterable
+lazy import asyncio
 
 
 async def gather_or_cancel[T](calls: Iterable[Coroutine[None, None, T]]) -> list[T]:

@@ -1,7 +1,5 @@
 """Finds a *witness* for the hang detector: a node whose response shows that the network works, and how slow it is."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Coroutine, Sequence

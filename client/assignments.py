@@ -6,18 +6,13 @@
 Dates are local to the space, and both ends of a range are included.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 from urllib.parse import quote, urlencode
 
 from deskraft.client._blocking import Blocking, call
 from deskraft.client.admin.admin_spaces import NOTHING_AGREED, Agreed
 from deskraft.wire.assignments import AssignmentsView, AssignmentView
-
-if TYPE_CHECKING:
-    from deskraft.client._session import BaseClient
+lazy from deskraft.client._session import BaseClient
 
 Assignment = AssignmentView
 

@@ -5,19 +5,14 @@ truncated transfer. The content is encrypted to the recovery key (`docs/internal
 --identity KEYFILE` verifies it.
 """
 
-from __future__ import annotations
-
-from hashlib import blake2b
 from pathlib import Path
-from typing import TYPE_CHECKING
+lazy from hashlib import blake2b
 
 from msgspec import Struct
 
 from deskraft.client.errors import BadAnswer, NoNodeAnswers, Refused
-from deskraft.client.private_files import PrivateFile
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.private_files import PrivateFile
 
 _END_MARK = b"DKRBEND1"
 _CHECKSUM_BYTES = 32

@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for the caller's bookings, series, waitlist entries, check-in and calendar feeds."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for cluster members, leadership, snapshots, backups and receipts."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Mapping, Sequence

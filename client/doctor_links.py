@@ -1,13 +1,11 @@
 """The doctor's checks of the links between nodes. Each yields (node id, problem, fix)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from deskraft.wire.expiries import RENEWAL_PAGE, tells_of_expiry
 from deskraft.wire.refusals import CURRENT_SECONDS, NO_CONNECTION
-from deskraft.wire.survey import Survey
-from deskraft.wire.verdict import SLOW_LINE
+lazy from deskraft.wire.survey import Survey
+lazy from deskraft.wire.verdict import SLOW_LINE
 
 MTU_HINT = "A wrong MTU between the nodes lets heartbeats through, but no large entry"
 

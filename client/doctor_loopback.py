@@ -1,12 +1,11 @@
 """The doctor's check for a node whose own host name makes it listen only on loopback."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
-from urllib.parse import urlsplit
+lazy from urllib.parse import urlsplit
 
 from deskraft.client.models import Diagnosis
+lazy from deskraft.name_resolution import is_ip
 
 
 def loopback_problems(reported: Diagnosis) -> Iterator[tuple[Literal["fault", "warning"], str, str]]:
@@ -18,8 +17,6 @@ def loopback_problems(reported: Diagnosis) -> Iterator[tuple[Literal["fault", "w
 
 def loopback_hint(url: str) -> str:
     """Return advice for a node that does not answer at a host name, and so cannot report the problem itself. Otherwise return ""."""
-    from deskraft.name_resolution import is_ip  # Imported late: it loads aiohttp, which would slow `--help`.
-
     host = urlsplit(url).hostname or "localhost"
     if is_ip(host) or host == "localhost":
         return ""

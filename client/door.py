@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for current seat availability, kiosk screens and seat QR codes."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from deskraft.client._session import BaseClient

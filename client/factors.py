@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for second factors: authenticator apps, recovery codes and the policy. Passkeys need a browser."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from deskraft.client._session import BaseClient

@@ -3,8 +3,6 @@
 Timestamps are timezone-aware `datetime` values (RFC 3339 on the wire); local times of day are strings such as "08:00".
 """
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 

@@ -6,10 +6,8 @@
 A booking that cannot be paid for raises Refused "no-pass". All methods except `mine`, `cost` and `refund` are for staff and administrators.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 from urllib.parse import quote
 
 from deskraft.client._blocking import Blocking, call
@@ -27,9 +25,7 @@ from deskraft.wire.passes import (
     PlanChangeView,
     RefundView,
 )
-
-if TYPE_CHECKING:
-    from deskraft.client._session import BaseClient
+lazy from deskraft.client._session import BaseClient
 
 _ALL = "/api/v1/admin/passes"
 

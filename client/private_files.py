@@ -5,16 +5,14 @@ file's mode nor a planted link decides who can read it. It is then synced and re
 inherits the permissions of its folder.
 """
 
-from __future__ import annotations
-
 import os
-import tempfile
 from contextlib import suppress
 from pathlib import Path
 from types import TracebackType
 from typing import Self
+lazy import tempfile
 
-from deskraft.operating_system import sync_directory_of, sync_file
+lazy from deskraft.operating_system import sync_directory_of, sync_file
 
 
 class PrivateFile:

@@ -5,18 +5,12 @@ everything applied up to that index. Equal digests at one index therefore prove 
 digests differ, a binary search over the retained digests finds the first index at which they do.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from msgspec import Struct
 
 from deskraft.client._tasks import gather_or_cancel
 from deskraft.client.errors import DeskraftError
 from deskraft.client.models import Cluster, Receipt
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 class Compared(Struct, frozen=True):

@@ -7,11 +7,9 @@
 A room booking is moved and cancelled like any other booking.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import quote
 
 import msgspec
@@ -29,9 +27,7 @@ from deskraft.client.models import (
     Wish,
 )
 from deskraft.wire.bookings import PeopleView
-
-if TYPE_CHECKING:
-    from deskraft.client._session import BaseClient
+lazy from deskraft.client._session import BaseClient
 
 _BOOKINGS = "/api/v1/bookings"
 

@@ -1,7 +1,5 @@
 """Parses typed lists of seat names, such as `Desk 1-36, Phone booth`. The web app implements the same grammar in `seat_list.js`."""
 
-from __future__ import annotations
-
 import re
 
 MAX_SEATS = 1_000

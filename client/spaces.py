@@ -1,7 +1,5 @@
 """The read-only `AsyncClient` methods for spaces, availability, seat history, seating and occupancy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from urllib.parse import quote
 

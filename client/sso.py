@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for single sign-on: logging in through a local browser, linked identities, and provider settings."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -1,20 +1,17 @@
 """`deskraft cluster certs`: a private certificate authority for clusters without their own. It works on local files only."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
-from urllib.parse import urlsplit
+from typing import Any
+lazy from urllib.parse import urlsplit
 
 import click
 
 from deskraft.client.cli import context, terminal
 from deskraft.wire.expiries import NEW_AUTHORITY_PAGE, RENEWAL_PAGE
-
-if TYPE_CHECKING:
-    from deskraft.node.config.authority import Authority, Issued
-    from deskraft.node.config.cluster_file import Config
+lazy from deskraft.node.config.authority import Authority, AuthorityError, Issued
+lazy from deskraft.node.config.cluster_file import Config, ConfigError, load_config, member_address
+lazy from deskraft.node.config.yaml_source import ConfigValueError
 
 DEFAULT_DAYS, MAX_DAYS = 397, 825  # Duplicated from `node.config.authority`, which is slow to import.
 
@@ -76,9 +73,6 @@ def init(config_path: Path, folder: Path, days: int) -> None:
       deskraft cluster certs init --config cluster.yml --dir certs
     """
     context.require_unix()
-    from deskraft.node.config.authority import Authority
-    from deskraft.node.config.cluster_file import ConfigError, load_config
-
     try:
         config = load_config(config_path)
     except ConfigError as error:
@@ -123,9 +117,6 @@ def issue(node_id: str, hosts: tuple[str, ...], folder: Path, days: int) -> None
       deskraft cluster certs issue n4 --host 10.0.0.4 --host n4.example.org
     """
     context.require_unix()
-    from deskraft.node.config.cluster_file import member_address
-    from deskraft.node.config.yaml_source import ConfigValueError
-
     try:
         for host in hosts:
             bracketed = f"[{host}]" if ":" in host else host
@@ -178,8 +169,6 @@ def _own_node_ids(authority: Authority) -> list[str]:
 
 def _issued_by(folder: Path, make: Callable[[Authority], list[Issued]]) -> list[Issued]:
     """Issue certificates with the CA in `folder`, and warn if the CA's own end has cut them short."""
-    from deskraft.node.config.authority import Authority
-
     authority = _done(lambda: Authority.open(folder))
     made = _done(lambda: make(authority))
     if any(certificate.ends_at == authority.ends_at for certificate in made):
@@ -192,8 +181,6 @@ def _issued_by(folder: Path, make: Callable[[Authority], list[Issued]]) -> list[
 
 
 def _done[T](make: Callable[[], T]) -> T:
-    from deskraft.node.config.authority import AuthorityError
-
     try:
         return make()
     except AuthorityError as error:

@@ -3,8 +3,6 @@
 In a shared pool such a call would hold a thread that other work needs, and the interpreter would wait for it at exit.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import threading

@@ -4,8 +4,6 @@ The system's `getaddrinfo` blocks for ten seconds or more if a name server is si
 call it in small shared pools, which abandoned look-ups fill. Here each call has a daemon thread of its own.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

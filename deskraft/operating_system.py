@@ -4,20 +4,19 @@ Production runs on Linux. The demo also runs on macOS 11 or newer, which introdu
 also run on Windows. Each function tests for the feature that it needs, not for the name of the system.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shlex
 import signal
 import socket
-import subprocess
-import tempfile
 from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 from typing import Any
+lazy import ctypes
+lazy import subprocess
+lazy import tempfile
 
 
 def _optional_module(name: str) -> Any:
@@ -152,8 +151,6 @@ def memory_limit_bytes() -> int:
 
 def signal_at_parent_death(signal_number: int) -> Callable[[], object] | None:
     """Return a `preexec_fn` that has the kernel signal the child when its parent dies, or None if the kernel cannot."""
-    import ctypes  # Some builds of Python lack ctypes, and only launchers need it.
-
     libc = ctypes.CDLL(None)
     if not hasattr(libc, "prctl"):
         return None

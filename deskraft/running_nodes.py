@@ -4,8 +4,6 @@ While the demo runs, its `data_dir` has the folder `.running`. A node that finds
 a lock on that file until it exits. The lock shows that the process runs: a pid alone could be a zombie's, or reused.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

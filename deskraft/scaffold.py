@@ -2,8 +2,6 @@
 first password, and a folder for each host.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

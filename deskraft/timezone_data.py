@@ -1,17 +1,15 @@
 """The choice between the system's time zone database and the `tzdata` package, shared by nodes and the command line."""
 
-from __future__ import annotations
-
 import os
 import re
 import struct
-import zoneinfo
 from collections.abc import Sequence
 from functools import cache
-from importlib.metadata import version
-from importlib.resources import files
 from io import BytesIO
 from pathlib import Path
+lazy import zoneinfo
+lazy from importlib.metadata import version
+lazy from importlib.resources import files
 
 
 @cache

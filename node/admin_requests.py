@@ -5,8 +5,6 @@ retries a request until it gets a response or times out. Retries are safe becaus
 therefore idempotent. The exception is a transfer to any voter, which is not repeated once the leader has changed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ Only the other person's own act makes a contact. Naming somebody as a deputy or 
 anybody who can register can type a login.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 

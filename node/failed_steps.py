@@ -1,7 +1,5 @@
 """Identifies the step of a log entry (`statemachine.steps`) that raised or hangs, and builds the recovery advice for operators."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from types import FrameType
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 They raise the cluster version, require TLS between members, and seed the settings under `bootstrap` in cluster.yml.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Protocol

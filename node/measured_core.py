@@ -3,21 +3,17 @@
 Timings are taken for each log entry, not for each command.
 """
 
-from __future__ import annotations
-
 import logging
 from collections import deque
 from time import monotonic, thread_time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.proposer import MAX_ENTRIES_IN_FLIGHT
 from deskraft.node.runtime.histogram import Histogram
 from deskraft.node.runtime.logs import request_id_of
 from deskraft.statemachine.state import Applied
-
-if TYPE_CHECKING:
-    from deskraft.node.runtime.tracing import Tracing
+lazy from deskraft.node.runtime.tracing import Tracing
 
 log = logging.getLogger("deskraft.commands")
 

@@ -4,8 +4,6 @@ For diagnosis only. The last OBSERVED_EVENTS_KEPT are kept in memory, so members
 them. A peer that was never reachable gets no `silent` event.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Literal

@@ -4,9 +4,7 @@
 supply their own. All durations are in seconds, and all indexes are log indexes.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from msgspec import Struct
 
@@ -21,9 +19,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import FrozenState, State
 from deskraft.wire.cluster import ClusterStatus, ConditionView
-
-if TYPE_CHECKING:
-    from deskraft.node.archive.reader import ArchiveReader
+lazy from deskraft.node.archive.reader import ArchiveReader
 
 # Results of `not_ready_because` with which the node still serves the web page and stale reads.
 NO_LEADER = "no leader is known"

@@ -1,7 +1,5 @@
 """Work items for operations that span several pipeline turns. Such an operation is a generator; see `node.pipeline`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 

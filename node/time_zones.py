@@ -7,8 +7,6 @@ The result of `zone_of` changes when newer data enters the log. So a cache must 
 never by the zone's name.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, tzinfo
 from functools import lru_cache
 from types import SimpleNamespace

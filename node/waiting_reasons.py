@@ -1,7 +1,5 @@
 """Says what a node that cannot serve is waiting for. Each text is a reason of `/readyz`, or "" if it does not apply."""
 
-from __future__ import annotations
-
 from deskraft.node.asyncio_driver import Driver
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.program import OTHER_RULES

@@ -3,8 +3,6 @@
 This module uses the standard library only.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import os

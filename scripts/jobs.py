@@ -1,7 +1,5 @@
 """The processes that `scripts/test` runs, and its report on them. This module uses the standard library only."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

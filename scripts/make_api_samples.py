@@ -13,8 +13,6 @@ Only the lines that really changed are rewritten (see `stable_samples`). `--chec
 Run it in the test environment: .venv/bin/python scripts/make_api_samples.py [--check]
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import difflib

@@ -6,8 +6,6 @@ stored records and planted defects are not in the repository: `--all` also write
 Run it in the test environment: .venv/bin/python scripts/make_reference.py
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Callable, Iterator, Mapping

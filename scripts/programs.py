@@ -1,7 +1,5 @@
 """The system programs that the tests run. As a script, this module installs all that `scripts/nightly` needs."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from collections.abc import Sequence

@@ -20,8 +20,6 @@ Expired rows are deleted a bounded number at a time, outside the allowances. Fro
 expired rows as absent (`Tables.is_expired`). In version 3, every command gets `busy` while expired sessions or tokens are left.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import COMMAND_WORK, ENTRY_WORK

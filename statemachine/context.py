@@ -7,8 +7,6 @@ The context also counts the entry's work, in units of roughly a microsecond. Cha
 on cache hits, so every member counts the same work.
 """
 
-from __future__ import annotations
-
 from sys import maxsize
 from typing import NamedTuple
 

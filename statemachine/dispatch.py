@@ -1,7 +1,5 @@
 """Finds a command's rule and enforces the rule's traits (`registry.py`). The order of the checks affects outcomes, so it is frozen."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from importlib import import_module
 from typing import get_args
@@ -17,8 +15,9 @@ from deskraft.statemachine.cluster.bootstrap.model import BirthCluster
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import AttributedEnvelope, Command, Envelope
-from deskraft.statemachine.registry import REGISTERED, Rule
+from deskraft.statemachine.registry import REGISTERED, TIMER_HANDLERS, Rule
 from deskraft.statemachine.store.tables import Tables
+from deskraft.statemachine.store.timers import PREFIXES
 
 
 def _load_rules() -> Mapping[type, Rule]:
@@ -29,7 +28,14 @@ def _load_rules() -> Mapping[type, Rule]:
     return REGISTERED
 
 
+def _check_timer_handlers() -> None:
+    """Fail at the start if a timer's module was not imported. Later, that timer would stop every node."""
+    for name, prefix in PREFIXES.items():
+        assert prefix in TIMER_HANDLERS, f"{name} has no @timer_handler"
+
+
 RULES = _load_rules()
+_check_timer_handlers()
 
 
 def grows(command: Command) -> bool:

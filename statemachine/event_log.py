@@ -18,8 +18,6 @@ without walking other users' events. The links are derived, and snapshots do not
 Erasure takes constant time: it is only recorded, and is applied to each event when the event is read or written to a snapshot.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Composite table keys, each encoded as one string. Different rows never get the same key."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, KEEP_NODE_KEY_MS
 from deskraft.statemachine.record import CELLS_PER_DAY
 

@@ -3,8 +3,6 @@
 `Code` lists all outcome codes. `api/core/problems.py` maps each code to its HTTP status and message.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.accounts.registration.model import Invitation

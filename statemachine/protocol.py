@@ -12,8 +12,6 @@ Unknown fields are rejected, because members that decoded an entry differently w
 until all members support it (`versions.SINCE`).
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

@@ -1,7 +1,5 @@
 """Read-only queries on the state, shared by the API and the tools."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from deskraft.statemachine.accounts.addresses import holders_of

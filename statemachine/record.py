@@ -8,8 +8,6 @@ milliseconds since the epoch (`_ms`). A **revision** is `"index.position"`: the 
 the position of the change within that entry.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 CELL_SECONDS = 300

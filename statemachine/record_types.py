@@ -1,7 +1,5 @@
 """Finds the nested records and the `Literal` values of a record type from its annotations, for `versions.py`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from itertools import repeat

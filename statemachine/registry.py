@@ -4,8 +4,6 @@ The dispatcher, the disk reserve, the API and the reference read the traits from
 of commands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Concatenate
 

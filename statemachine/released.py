@@ -1,7 +1,5 @@
 """By released version, the fingerprint of its rules. Written by `./scripts/release`, never by hand."""
 
-from __future__ import annotations
-
 RELEASED: dict[int, str] = {
     1: "f09ff4be746eb716",
     2: "d41e427801474715",

@@ -12,8 +12,6 @@ on. `tests/statemachine/test_rules.py` replays a fixed log to catch an omission.
 released behaviour.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from hashlib import blake2b
 from typing import Any, get_args

@@ -3,8 +3,6 @@
 `scripts/tools/reference/shares.py` lists every limit with its share.
 """
 
-from __future__ import annotations
-
 
 def exceeds_share(own: int, total: int, limit: int, divisor: int) -> bool:
     """Return whether an account that holds `own` of `total` items has more than 1/`divisor` of the capacity that is still free.

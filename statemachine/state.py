@@ -16,8 +16,6 @@ whose logs or outcomes differ have different digests from that entry on. A row t
 digest only once an outcome depends on that row; `FrozenState.checksum` covers the rows themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from hashlib import blake2b
 

@@ -9,8 +9,6 @@ then replays the log with that step in `Steps.skip`. A skipped timer or chunk of
 it is *suspended*: its subject is added to `Timers.suspended`, which is part of the state, and its rows stay unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 from deskraft.statemachine.context import ApplyContext

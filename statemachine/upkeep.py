@@ -8,8 +8,6 @@ One entry fires at most MAX_DUE_PER_ENTRY timers, and from version 3 on no more 
 rest stay due, and the leader proposes another entry.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import deferred, gates
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings

@@ -1,7 +1,5 @@
 """Length checks for the ids and texts that many commands carry."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_TEXT_CHARS
 
 

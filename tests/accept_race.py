@@ -5,8 +5,6 @@ leaks the transport and the socket (https://github.com/python/cpython/issues/109
 later test collects the garbage. Browsers and node processes connect at any time, so a test cannot avoid that moment.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from asyncio.selector_events import BaseSelectorEventLoop

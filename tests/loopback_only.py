@@ -7,8 +7,6 @@ query reaches a name server.
 The hook does not see other processes or uvloop's sockets. Tests therefore give a running node only loopback addresses.
 """
 
-from __future__ import annotations
-
 import errno
 import ipaddress
 import socket

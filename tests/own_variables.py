@@ -1,7 +1,5 @@
 """A pytest plugin that keeps the variables of a contributor's shell from changing what the tests do."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import tempfile

@@ -3,8 +3,6 @@
 A page's other commands, such as `nft` or `systemctl`, would change the machine, so each needs a stand-in.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

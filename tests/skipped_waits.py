@@ -4,8 +4,6 @@ Sockets, files and threads stay real, and time passes as usual while any thread 
 for another process, for a thread's timeout, or for one of the kernel's timers, such as the retransmission of a packet.
 """
 
-from __future__ import annotations
-
 import os
 import selectors
 import threading

@@ -3,8 +3,6 @@
 pytest's own `tmp_path_retention_policy` deletes after each test, so later tests would reuse its paths.
 """
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

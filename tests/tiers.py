@@ -4,8 +4,6 @@ The marker `system` decides the tier. Every test in `SYSTEM_DIRECTORIES` gets it
 if it starts node processes or another program. `tests/acceptance` is the one use of processes and a browser in the first tier.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Reading and exporting the audit log."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin

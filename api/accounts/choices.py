@@ -1,7 +1,5 @@
 """User preferences: favourite seats, deputies, visibility and followed colleagues."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from aiohttp import web

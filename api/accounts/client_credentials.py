@@ -4,8 +4,6 @@ The response is a short-lived JWT that references the access token, so the JWT h
 it. Nothing is stored. Errors are the API's usual problem documents, with OAuth's `error` field added.
 """
 
-from __future__ import annotations
-
 import base64
 from typing import Literal
 from urllib.parse import parse_qsl, unquote_plus

@@ -1,7 +1,5 @@
 """The user directory, in which members find each other by name, and each user's opt-out from it."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.handlers import submit

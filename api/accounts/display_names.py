@@ -1,7 +1,5 @@
 """Endpoints that set display names: users set their own, and administrators set any user's."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit

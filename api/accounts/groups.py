@@ -1,7 +1,5 @@
 """Administration of groups and their members. Zone access belongs to the space: `api/spaces/spaces/admin.py`."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

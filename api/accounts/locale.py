@@ -1,7 +1,5 @@
 """A user's language and time format, which the page and the emails share."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from aiohttp import web

@@ -3,8 +3,6 @@
 To prevent account enumeration, existing and unknown logins both write a Raft log entry and get the same response.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

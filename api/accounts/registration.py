@@ -4,8 +4,6 @@ The response to a request does not depend on its outcome, so it does not reveal 
 The only outcome reported is that the address may not register, because the requester could not otherwise correct that.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

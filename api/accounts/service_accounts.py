@@ -1,7 +1,5 @@
 """Endpoints for service accounts and their access tokens. They need an administrator's session, so a token cannot create a token."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

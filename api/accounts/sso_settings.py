@@ -1,7 +1,5 @@
 """Administration of single sign-on. Closed to access tokens, because a provider's settings decide who is an administrator."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Endpoints that create, list and revoke personal and service-account access tokens. They require a log-in session, not a token."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """A user's own booking limits, and the period in which the user is barred from booking."""
 
-from __future__ import annotations
-
 from aiohttp import web
 from msgspec import UNSET
 

@@ -1,7 +1,5 @@
 """The response to an account change that may leave users with passes that they cannot spend."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.core.transport.responses import empty_response, json_response

@@ -4,8 +4,6 @@ The prefix and checksum let secret scanners recognise a leaked token offline, wi
 checksum before any lookup, so a mistyped or invented token is rejected cheaply.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -1,7 +1,5 @@
 """Look-up of live and archived bookings and series by id, and the outcomes of commands on archived ones."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

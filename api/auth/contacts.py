@@ -1,7 +1,5 @@
 """Adds a space's contact line to the refusals that its front desk can help with."""
 
-from __future__ import annotations
-
 from deskraft.api.auth.token_spaces import spaces_of
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.routing.bodies import Body

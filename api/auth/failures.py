@@ -5,8 +5,6 @@ writes one entry every FLUSH_SECONDS and responses do not wait for it. An entry 
 identical failures share a record with a count, and the last record counts the failures that did not fit.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

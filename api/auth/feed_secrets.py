@@ -1,7 +1,5 @@
 """The secrets in the URLs of calendar feeds and kiosks."""
 
-from __future__ import annotations
-
 from deskraft.node.config.derived_secrets import DerivedSecrets, hash_of
 from deskraft.node.config.keyring import Keyring
 

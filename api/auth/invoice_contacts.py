@@ -1,7 +1,5 @@
 """The employee id and the address by which an owner finds and reaches a person in an exported table."""
 
-from __future__ import annotations
-
 from deskraft.api.auth.scopes import covers
 from deskraft.api.auth.tokens import Identity
 from deskraft.statemachine.accounts.addresses import is_released, shown_to_administrators

@@ -3,8 +3,6 @@
 This module never writes to the log of an idle cluster: a signing key's age is measured in log time, which only new entries advance.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import logging

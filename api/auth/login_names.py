@@ -8,8 +8,6 @@ Cyrillic "сор" and Latin "cop". Accents and digits are preserved: "0" and "o"
 These functions are pure and do not read the state.
 """
 
-from __future__ import annotations
-
 import unicodedata
 
 from deskraft.api.core.problems import ApiError

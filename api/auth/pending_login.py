@@ -1,7 +1,5 @@
 """The state of a log-in between its first and second factor. No session exists yet: the client holds the log-in command, encrypted."""
 
-from __future__ import annotations
-
 from deskraft.api.auth import tickets
 from deskraft.api.auth.services import Services
 from deskraft.api.core.problems import ApiError

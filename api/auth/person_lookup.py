@@ -1,7 +1,5 @@
 """The one place that decides whom a login, an email address or a full name refers to."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import islice
 

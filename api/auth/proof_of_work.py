@@ -3,8 +3,6 @@
 A challenge is a timestamp with a MAC that binds it to one login or email address, so any node can check it and nothing is stored.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Annotated, Any
 

@@ -4,8 +4,6 @@ The state machine's own helpers know of that lower role only while a command is 
 returns. `read_state` returns that state, so a preview follows the same rules as the request that it foretells.
 """
 
-from __future__ import annotations
-
 from typing import Any, cast
 
 from msgspec.structs import replace

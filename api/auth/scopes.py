@@ -4,8 +4,6 @@ The first row that matches the path applies, so a new endpoint gets a scope auto
 open to tokens. A test lists all endpoints with their scopes.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Rules for reading stored secrets back. A caller is shown only secrets that the caller could have created."""
 
-from __future__ import annotations
-
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.scopes import covers

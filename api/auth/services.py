@@ -1,7 +1,5 @@
 """The services available to handlers. `app.build_app` constructs them once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from deskraft.api.auth.access_tokens import TokenUses

@@ -1,7 +1,5 @@
 """Tickets: encrypted state that clients carry between the steps of a log-in, so that any node can continue without storing anything."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 

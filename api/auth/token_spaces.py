@@ -5,8 +5,6 @@ in one. No endpoint moves a booking, a series or a waitlist entry to another spa
 applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from deskraft.api.auth.booking_lookup import find_bookings, find_series

@@ -1,7 +1,5 @@
 """Lists, approves and declines booking requests. The state machine checks staff permissions."""
 
-from __future__ import annotations
-
 import heapq
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Fixed desk endpoints. Staff assign and end fixed desks; the holder releases and reclaims individual days."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Annotated, Literal
 

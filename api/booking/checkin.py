@@ -1,7 +1,5 @@
 """Endpoints for checking in, for staff's reports that a person is absent or has left, and for a space's check-in rule."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """User search for staff who book on behalf of members."""
 
-from __future__ import annotations
-
 from aiohttp import web
 from msgspec.structs import asdict
 

@@ -1,7 +1,5 @@
 """The order in which seats are suggested to a user without booking history. The order is cached per revision of the space."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from deskraft.statemachine.spaces.spaces.model import Seat, Space

@@ -9,8 +9,6 @@ Only seats that the caller may book are suggested. A suggestion is not a reserva
 meantime, the client books the next one.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """The endpoint that undoes a cancellation."""
 
-from __future__ import annotations
-
 from datetime import date
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """How many backups a new schedule keeps if the request gives no number."""
 
-from __future__ import annotations
-
 from deskraft.api.core.problems import ApiError
 from deskraft.node.config.backups import DEFAULT_KEPT
 from deskraft.statemachine.cluster.backups.rules import audited_schedules

@@ -3,8 +3,6 @@
 The client evaluates the facts, because it has those of all members.
 """
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft import operating_system

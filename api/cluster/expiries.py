@@ -1,7 +1,5 @@
 """This node's certificates as its verdict reports them."""
 
-from __future__ import annotations
-
 import time
 
 from deskraft.api.core.local_time import instant_of_ms

@@ -1,7 +1,5 @@
 """The lasting failures of background work, as this node's verdict and diagnosis report them."""
 
-from __future__ import annotations
-
 from deskraft.api.auth.services import Services
 from deskraft.api.cluster.sink_failures import is_idle, sink_failure
 from deskraft.api.core.local_time import instant_of_ms

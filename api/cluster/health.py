@@ -4,8 +4,6 @@ Membership, leader and readiness are public. Load and history would help an atta
 administrators and, if cluster.yml sets `metrics`, clients of that address.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

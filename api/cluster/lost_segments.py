@@ -1,7 +1,5 @@
 """Abandons an archive segment of which no member has an intact copy, so that snapshots, backups and adding members work again."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Annotated
 

@@ -4,8 +4,6 @@ No client library is used, so recording a request only updates two dictionaries.
 paths), methods and statuses, so the number of series is bounded.
 """
 
-from __future__ import annotations
-
 import platform
 from collections.abc import Callable
 

@@ -8,8 +8,6 @@ response was based.
 Both endpoints serve only what the node retains in memory; older indexes return 410.
 """
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext

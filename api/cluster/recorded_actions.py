@@ -20,8 +20,6 @@ outcome is unknown. The number of records is bounded (`MAX_AUDIT_RECORDS`); if a
 lifetime, a retry runs the action again.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ settings. All lines of the secret file are reloaded; peer links keep their key u
 passwords come from the environment, which is fixed at start-up.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import signal

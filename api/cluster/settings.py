@@ -1,7 +1,5 @@
 """Replicated cluster settings: the backup schedule, the registration policy, the directory, and the organisation's name and logo."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Annotated, Literal
 

@@ -1,7 +1,5 @@
 """Reports the remaining setup steps of a new cluster, for the web page's first-run guide and checklist."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin

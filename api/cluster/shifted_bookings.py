@@ -1,7 +1,5 @@
 """Finds the coming bookings that new time zone data has shifted, and that the rules could not move back."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import timedelta, timezone
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Decides from the replicated state whether a sink has a lasting failure."""
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 from deskraft.api.core.local_time import instant_of_ms

@@ -1,7 +1,5 @@
 """Endpoint to pin or unpin the cluster version during a rolling upgrade."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.handlers import submit

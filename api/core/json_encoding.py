@@ -4,8 +4,6 @@ A timestamp has a numeric offset (also "+00:00" for UTC), and either no fraction
 would write "Z" and six decimals.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Self, cast
 

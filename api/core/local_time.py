@@ -15,8 +15,6 @@ How a day's slots are computed:
 Dates outside 2000-2100 are rejected: within that century all zone offsets are whole cells, and no booking needs other dates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from functools import lru_cache

@@ -3,8 +3,6 @@
 Ids are generated outside the state machine, which has neither randomness nor a clock.
 """
 
-from __future__ import annotations
-
 import os
 
 # Random values fetched per batch, because `os.urandom` is a system call and releases the interpreter lock.

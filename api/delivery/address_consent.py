@@ -4,8 +4,6 @@ Mail scanners follow every link, so a GET only shows a button; the button's POST
 one-click unsubscribe send the same POST directly (RFC 8058), so it needs no cookie, login or body.
 """
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from aiohttp import web

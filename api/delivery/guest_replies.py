@@ -1,7 +1,5 @@
 """The page, linked from an invitation, on which a guest can decline a meeting. A GET has no side effects, because mail scanners follow links."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from aiohttp import web

@@ -3,8 +3,6 @@
 A page has no scripts, and loads only the organisation's logo. It is in Russian if the browser accepts Russian.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from collections.abc import Awaitable, Callable, Sequence

@@ -1,7 +1,5 @@
 """The test email endpoint. The node that receives the request sends the email directly, without retries and without a log entry."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Converts fixed desks to and from table rows. Ended assignments are exported, but skipped on import."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator, Iterable
 from datetime import date

@@ -4,8 +4,6 @@ A quoted name is a guest. An unquoted name is a member if it matches an account,
 semicolons, or by commas if the cell has no semicolon.
 """
 
-from __future__ import annotations
-
 import re
 
 from deskraft.api.core.views.people import tidy_name

@@ -1,7 +1,5 @@
 """Warns about data in a booking row that the import does not store: extra names, and changes to an existing booking."""
 
-from __future__ import annotations
-
 from deskraft.api.core.local_time import instant_of_ms, zone_of
 from deskraft.api.imports import attendees
 from deskraft.api.imports.directory import Directory

@@ -1,7 +1,5 @@
 """Converts booking rows into an `ImportBookings` command. Rows are independent, so a table can be planned in batches."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Rows apply in their order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 

@@ -1,7 +1,5 @@
 """Resolves the space, seat or user that an imported row names."""
 
-from __future__ import annotations
-
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.person_lookup import people_named
 from deskraft.api.core.problems import ApiError

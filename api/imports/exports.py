@@ -1,7 +1,5 @@
 """Exports people, seats, bookings, closures and fixed desks as CSV or .xlsx, for administrators. Re-importing an export changes nothing."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import replace

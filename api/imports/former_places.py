@@ -3,8 +3,6 @@
 A row that names one of them is skipped, so that importing a file again undoes nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 

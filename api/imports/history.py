@@ -1,7 +1,5 @@
 """Parses rows of past bookings that are imported as history. They do not have to fit the current slots or opening hours."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """An import plan: the command built from a table's rows, and a ledger of what happened to each row."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator

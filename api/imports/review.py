@@ -4,8 +4,6 @@ Time and memory are linear in the number of rows. Only the rows to be added are 
 trimmed as it grows.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections import Counter

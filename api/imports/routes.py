@@ -5,8 +5,6 @@ the command is applied. Errors include their line and column. `?dry_run=true` ru
 (`statemachine.imports.rules`) and changes nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Request bodies for table imports and closed days."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, UnsetType, field

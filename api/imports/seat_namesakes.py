@@ -3,8 +3,6 @@
 The rows get names such as "1 (East)". An existing seat "1" becomes "1 (East)", and keeps its bookings.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from deskraft.api.imports.reader.table import Row

@@ -1,7 +1,5 @@
 """Converts rows of seats into an `ImportSeats` command. Seat fields that have no column in the table are unchanged."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any, get_args

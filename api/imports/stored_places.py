@@ -3,8 +3,6 @@
 An import only adds. So a corrected row would leave its member with both the stored desk and the new one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Expands booking rows that have dates but no times. Each open day in the row's range becomes a booking from opening to closing time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import date, timedelta

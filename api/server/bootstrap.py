@@ -5,8 +5,6 @@ state machine ensure that only one takes effect. A node first takes a read index
 bootstrapped cluster proposes nothing. The password is hashed once, regardless of the number of attempts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 

@@ -12,8 +12,6 @@ A member in cluster.yml with no join file, an empty directory and no administrat
 already exists. If so, the member was replaced and there is nothing to bootstrap.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

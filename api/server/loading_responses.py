@@ -3,8 +3,6 @@
 This listener closes before the main listener binds the same port. A bind error is left for the main listener to report.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from typing import cast

@@ -4,8 +4,6 @@ Debian and cloud-init map a host's name to 127.0.1.1 in /etc/hosts. The node nev
 could open its ports on a public interface.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterable

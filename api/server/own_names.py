@@ -1,7 +1,5 @@
 """Checks that a node's own host names resolve."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The checks of the data directory and listening addresses that `deskraft node --check` runs. They write nothing."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

@@ -11,8 +11,6 @@ Time is counted in polls instead of by a clock, so suspending the whole process 
 the watchdog.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -5,8 +5,6 @@ kiosk page has the key in its URL fragment, so browsers send it only in API requ
 as part of the page's URL.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Annotated
 

@@ -3,8 +3,6 @@
 A code is returned as an SVG path, which both the web page and the command-line client can render.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from itertools import groupby
 from urllib.parse import urlencode

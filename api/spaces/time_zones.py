@@ -1,7 +1,5 @@
 """Offers this node's time zone data to the log, which takes it if it lacks the zone or has older data."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

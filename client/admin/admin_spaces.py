@@ -9,13 +9,11 @@ code "affected-changed", and lists them in `problem.affected`. Pass that list's 
 the change; it is applied only if the list is still the same.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Literal
-from urllib.parse import quote
+from typing import Any, Literal
+lazy from urllib.parse import quote
 
 from msgspec import Struct
 from msgspec.structs import asdict
@@ -24,9 +22,7 @@ from deskraft.client._blocking import Blocking, call
 from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import DayPart, GroupPolicy, Hours, Outage, Override, Policy, SeatField, ZoneRules
 from deskraft.wire import spaces
-
-if TYPE_CHECKING:
-    from deskraft.client._session import BaseClient
+lazy from deskraft.client._session import BaseClient
 
 _PART_BYTES = 192 * 1024  # The most image data sent in one request.
 _MAX_PARTS = 32

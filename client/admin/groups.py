@@ -7,18 +7,13 @@ To reserve a zone for a group, use `Client.premises.revise(…, zone_rules=…)`
 "forbidden".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from deskraft.client._blocking import Blocking, call
 from deskraft.client.models import Group, Members, PolicyWarning
 from deskraft.wire.groups import GroupsView
-
-if TYPE_CHECKING:
-    from deskraft.client._session import BaseClient
+lazy from deskraft.client._session import BaseClient
 
 _ALL = "/api/v1/admin/groups"
 

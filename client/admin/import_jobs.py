@@ -1,7 +1,5 @@
 """Imports a large file as a job: uploads it in chunks, polls the progress, and starts again if the job's node fails."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for the cluster's cryptographic keys."""
 
-from __future__ import annotations
-
 from deskraft.client._session import BaseClient
 from deskraft.wire.keys import JwksView, KeysView
 

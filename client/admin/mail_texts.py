@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for custom mail templates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for the security log, and `verify`, which checks an exported log offline."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """The `AsyncClient` methods for service accounts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from urllib.parse import quote
 

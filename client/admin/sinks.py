@@ -12,17 +12,12 @@ as a dead letter, under the event's id, until it is replayed or dropped.
 The methods raise Refused: "forbidden" for non-administrators, "sink-not-found". Use `Client.webhooks` to create and change webhooks.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
-from typing import TYPE_CHECKING
-from urllib.parse import quote
+lazy from urllib.parse import quote
 
 from deskraft.client._blocking import Blocking, call, items
 from deskraft.wire import sinks
-
-if TYPE_CHECKING:
-    from deskraft.client._session import BaseClient
+lazy from deskraft.client._session import BaseClient
 
 _PATH = "/api/v1/admin/sinks"
 _PAGE_LETTERS = 100

@@ -1,7 +1,5 @@
 """Encodes a table file and its parsing options as a request body."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from dataclasses import dataclass, field

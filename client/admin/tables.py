@@ -1,7 +1,5 @@
 """The `AsyncClient` methods that import and export people, seats, bookings and closures as CSV or .xlsx, and list public holidays."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from deskraft.client.admin.import_jobs import ImportJobs, Progress, is_large, needs_job

@@ -7,17 +7,12 @@
 The methods raise Refused: "forbidden" for non-administrators, "sink-not-found", and "invalid-body" for a URL that is not allowed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
-from urllib.parse import quote
+lazy from urllib.parse import quote
 
 from deskraft.client._blocking import Blocking, call
 from deskraft.wire import webhooks
-
-if TYPE_CHECKING:
-    from deskraft.client._session import BaseClient
+lazy from deskraft.client._session import BaseClient
 
 _PATH = "/api/v1/admin/webhooks"
 

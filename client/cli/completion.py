@@ -4,24 +4,20 @@ Completion must never block the user: it times out after COMPLETE_SECONDS, and o
 permission) it silently offers nothing. An argument gets completion from its type, as in `type=completion.SPACE`.
 """
 
-from __future__ import annotations
-
-import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import asyncio
 
 import click
 from click.shell_completion import CompletionItem, get_completion_class
 
 from deskraft.client.cli import context, render, terminal
-from deskraft.client.cli.credentials import LoginsError
 from deskraft.client.errors import DeskraftError
 from deskraft.wire import typed
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.models import Space
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.cli.credentials import LoginsError
+lazy from deskraft.client.models import Space
 
 COMPLETE_SECONDS = 1.0
 MAX_OFFERED = 100

@@ -7,8 +7,6 @@ people's password guesses from delaying the next log-in (`Session.device_token`)
 The file is readable only by its owner and is replaced atomically (`private_files`).
 """
 
-from __future__ import annotations
-
 import os
 from codecs import BOM_UTF8
 from collections.abc import Iterable
@@ -20,7 +18,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from deskraft.client.models import Session
-from deskraft.client.private_files import write_private
+lazy from deskraft.client.private_files import write_private
 
 FILE_NAME = "session.json"
 MAX_LOGINS = 20  # Beyond this limit, the oldest stored log-ins are evicted.

@@ -1,7 +1,5 @@
 """Hints for errors: free alternatives as ready-to-paste commands, otherwise the next step."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from deskraft.client.cli import context, render, terminal

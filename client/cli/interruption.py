@@ -1,7 +1,5 @@
 """What a command that changes the cluster's nodes says after Ctrl-C: whether the change has happened, or may have."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from functools import wraps

@@ -5,8 +5,6 @@ The commands are in `commands/`, one module per feature. Each is a thin wrapper 
 `render_floor_plan.py`, and hints for errors in `hints.py`.
 """
 
-from __future__ import annotations
-
 import click
 
 from deskraft.client.cli import completion, typed_arguments

@@ -1,11 +1,6 @@
 """Amounts of passes as the command line prints them."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from deskraft.wire.bookings import ShortageView
+lazy from deskraft.wire.bookings import ShortageView
 
 _REASONS = {
     "lapsed": "unused passes expired after {date}",

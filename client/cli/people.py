@@ -1,22 +1,17 @@
 """Picks people by login, email address or full name, and warns if an address names several accounts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import click
 
-from deskraft.client.accounts import name_words
 from deskraft.client.cli import repeats, terminal
 from deskraft.client.cli.typed_arguments import WHOLE_ID
 from deskraft.client.errors import Refused
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.wire.accounts import ProfileView
-    from deskraft.wire.bookings import PersonView
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import name_words
+lazy from deskraft.wire.accounts import ProfileView
+lazy from deskraft.wire.bookings import PersonView
 
 
 async def find_user_id(client: Client, who: str) -> str:

@@ -1,21 +1,17 @@
 """Finds the space whose "tomorrow" a command means, if the command names no space and the spaces are on different dates."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, date, datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from deskraft.client.cli import render, terminal
 from deskraft.client.errors import Refused
 from deskraft.wire import typed
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.models import Space
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.models import Space
 
 Values = Mapping[str, Any]
 

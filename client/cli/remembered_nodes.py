@@ -1,7 +1,5 @@
 """The command line's client, which remembers a cluster's nodes from one command to the next."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Sequence
 

@@ -3,17 +3,15 @@
 Symbols carry the meaning and colours only repeat it, so no information is lost in a pipe, with `NO_COLOR`, or for colour-blind users.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from itertools import pairwise
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+lazy from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from msgspec import Struct
-from rich.console import Console
-from rich.table import Table
-from rich.text import Text
+lazy from rich.console import Console
+lazy from rich.table import Table
+lazy from rich.text import Text
 
 from deskraft.client.models import (
     Availability,
@@ -28,7 +26,7 @@ from deskraft.client.models import (
 )
 from deskraft.wire.accounts import ProfileView
 from deskraft.wire.cluster import READING_DATA
-from deskraft.wire.verdict import conflicts
+lazy from deskraft.wire.verdict import conflicts
 
 DIGEST_CHARACTERS = 8
 ID_CHARACTERS = 36  # The length of a UUID in text form (RFC 9562).

@@ -8,15 +8,13 @@ without a position are listed below the plan.
 A glyph carries the state and colour only repeats it, so no information is lost in a pipe, with `NO_COLOR`, or for colour-blind users.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from itertools import batched, pairwise
 
 from msgspec import Struct
-from rich.console import Console
-from rich.text import Text
+lazy from rich.console import Console
+lazy from rich.text import Text
 
 from deskraft.client.cli import render
 from deskraft.client.models import Availability, Seat, SlotState, Space

@@ -4,21 +4,15 @@ A command that chooses something before it writes cannot simply run again, becau
 changed what there is to choose. So it asks the cluster what that attempt did.
 """
 
-from __future__ import annotations
-
-import secrets
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
+lazy import secrets
 
 import click
 
 from deskraft.client.errors import Refused
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.models import EarlierWrite
-    from deskraft.wire.bookings import WrittenBookingView
-
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.models import EarlierWrite
+lazy from deskraft.wire.bookings import WrittenBookingView
 
 _UNKNOWN_NAME = "deskraft.unknown_name"
 

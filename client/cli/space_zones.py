@@ -1,15 +1,13 @@
 """The time zone for typed times: the cluster's, because this machine's data may differ."""
 
-from __future__ import annotations
-
 from datetime import timedelta
-from zoneinfo import ZoneInfo
+lazy from zoneinfo import ZoneInfo
 
 import click
 
 from deskraft.client.models import Space
-from deskraft.timezone_data import knows_timezone, zone_with_offsets
 from deskraft.wire.spaces import UtcOffsetView
+lazy from deskraft.timezone_data import knows_timezone, zone_with_offsets
 
 
 def zone_of(space: Space) -> ZoneInfo:

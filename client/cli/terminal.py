@@ -5,21 +5,16 @@ text, and a bidirectional override could make one name look like another (Unicod
 visible escapes.
 """
 
-from __future__ import annotations
-
 import codecs
-import json
 import os
 import re
 import sys
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+lazy import json
 
 import click
-
-if TYPE_CHECKING:
-    from rich.console import Console, ConsoleOptions, RenderableType
-    from rich.segment import Segment
+lazy from rich.console import Console, ConsoleOptions, RenderableType
+lazy from rich.segment import Segment
 
 PIPE_COLUMNS = 200  # The width used for a pipe, where the default of 80 columns would truncate tables.
 
@@ -58,7 +53,6 @@ def tolerate_encoding() -> None:
 
 def console() -> Console:
     """Create a console for the current standard output. It is not cached, because tests and pipes replace the stream."""
-    from rich.console import Console  # A node imports this module too, and never needs Rich.
 
     class EscapingConsole(Console):
         """Escapes control characters in all rendered text. Markup is disabled below, so `[/x]` prints literally."""

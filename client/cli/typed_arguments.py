@@ -5,27 +5,23 @@ of slots; a suffix of a booking's id becomes the full id. The cluster is queried
 matches nothing is passed on unchanged, so that the cluster reports the error.
 """
 
-from __future__ import annotations
-
 import functools
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from deskraft.client.cli import completion, context, repeats
 from deskraft.client.cli.relative_dates import day_in, day_of, spaces_meant
-from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.errors import Refused
 from deskraft.wire import typed
 from deskraft.wire.names import SPACE_ID_PATTERN, NameIndex
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.models import Booking, Space
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.cli.space_zones import zone_of
+lazy from deskraft.client.models import Booking, Space
 
 _ID_END = re.compile(r"[0-9a-fA-F-]{4,35}")
 WHOLE_ID = re.compile(r"[0-9a-fA-F-]{36}")

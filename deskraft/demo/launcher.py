@@ -8,8 +8,6 @@ A generated password is stored there before it is used, so that an interrupted f
 is deleted once it has been shown.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import fcntl

@@ -3,8 +3,6 @@
 Lengths are in hundredths of a floor plan unit.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Starts the demo's node processes, waits until they serve, and stops them."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Reports the demo's nodes as they die and return. A dead node stays down, so that the user can watch the effect of a crash."""
 
-from __future__ import annotations
-
 import os
 import select
 import signal

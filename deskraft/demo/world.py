@@ -9,8 +9,6 @@ Everything is created through the public API. Usernames, a group and the booking
 translates the texts listed in `api/sample_texts.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import io

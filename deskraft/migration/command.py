@@ -1,20 +1,18 @@
 """`deskraft migrate`. The rest of the package is imported when the command runs."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
 from deskraft.client.cli import context, terminal
-
-if TYPE_CHECKING:
-    from deskraft.migration.folder import Folder
-    from deskraft.migration.plan import Migration
-    from deskraft.node.config.cluster_file import Config
+lazy from deskraft.api.server.join import JoinError, running
+lazy from deskraft.migration import plan
+lazy from deskraft.migration.folder import Folder
+lazy from deskraft.migration.plan import Migration
+lazy from deskraft.node.config.cluster_file import Config, ConfigError, load_config
+lazy from deskraft.node.errors import StorageError
 
 _IDENTITY = "identity.json"
 
@@ -60,10 +58,6 @@ def migrate(config_path: Path | None, data_dirs: tuple[Path, ...], copy_dirs: tu
       deskraft migrate --config cluster.yml --from /tmp/n2 --from /tmp/n3
     """
     context.require_unix()
-    from deskraft.migration import plan
-    from deskraft.node.config.cluster_file import ConfigError, load_config
-    from deskraft.node.errors import StorageError
-
     try:
         config = None if data_dirs and not config_path else load_config(config_path or Path("cluster.yml"))
     except ConfigError as error:
@@ -89,8 +83,6 @@ def migrate(config_path: Path | None, data_dirs: tuple[Path, ...], copy_dirs: tu
 
 
 def _members(paths: tuple[Path, ...]) -> list[Folder]:
-    from deskraft.migration.folder import Folder
-
     member_paths: list[Path] = []
     for path in paths:
         identity_files = [] if (path / _IDENTITY).exists() else sorted(path.glob(f"*/{_IDENTITY}"))
@@ -100,9 +92,6 @@ def _members(paths: tuple[Path, ...]) -> list[Folder]:
 
 def _configured_members(config: Config) -> list[Folder]:
     """Return every `data_dir/<id>` folder, including members that joined later. Skip copies whose folder name is not their node id."""
-    from deskraft.migration.folder import Folder
-    from deskraft.node.errors import StorageError
-
     files = sorted(config.data_dir.glob(f"*/{_IDENTITY}"))
     named = [(file.parent.name, Folder(file.parent.resolve())) for file in files]
     folders = [folder for name, folder in named if name == folder.node_id]
@@ -112,8 +101,6 @@ def _configured_members(config: Config) -> list[Folder]:
 
 
 def _refuse_other_clusters(config: Config, folders: list[Folder]) -> None:
-    from deskraft.node.errors import StorageError
-
     for folder in folders:
         if folder.cluster != config.cluster:
             raise StorageError(
@@ -126,9 +113,6 @@ def _refuse_old_nodes(config: Config) -> None:
 
     Nodes on other machines hold no local file lock, so their API is queried.
     """
-    from deskraft.api.server.join import JoinError, running
-    from deskraft.node.errors import StorageError
-
     try:
         statuses = asyncio.run(running(config, [node.api for node in config.nodes.values()]))
     except JoinError as error:

@@ -4,8 +4,6 @@ Rows keep their encoding, because newer fields come last and have defaults; the 
 depends only on the old state, never on the clock, so members that are migrated separately get the same state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime
 from typing import Any

@@ -8,8 +8,6 @@ Journal frames follow each other without padding, in zero-filled segments. Journ
 use the same encoding as the current format.
 """
 
-from __future__ import annotations
-
 import struct
 import time
 import zlib

@@ -11,8 +11,6 @@ All work stays inside the folder, which may be a mount point. `identity.json` de
 Files that no node wrote, such as a secret kept in the folder, are not touched.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from itertools import count

@@ -16,8 +16,6 @@ that has received entries since its migration is never replaced, so at most one 
 The log continues at the next multiple of INDEX_STRIDE, above every index that a client has seen. Incarnations and sessions are preserved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ They replay logs with the server's code, so they cannot be part of the client; `
 They import the server inside their functions, so that other commands start quickly.
 """
 
-from __future__ import annotations
-
 import click
 
 from deskraft.certs import certs

@@ -1,10 +1,7 @@
 """`deskraft init`: creates a cluster's configuration, secret and recovery key."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -15,10 +12,10 @@ from deskraft.offline.options import (
     with_config,
     with_recovery_key,
 )
-
-if TYPE_CHECKING:
-    from deskraft.node.config.cluster_file import Config
-    from deskraft.node.storage.backup_key import RecoveryKey
+lazy from deskraft import scaffold
+lazy from deskraft.node.config.cluster_file import Config
+lazy from deskraft.node.config.keyring import Keyring, SecretError
+lazy from deskraft.node.storage.backup_key import RecoveryKey
 
 
 @click.command()
@@ -75,10 +72,6 @@ def init(
       deskraft init --identity recovery.key
     """
     context.require_unix()
-    from deskraft import scaffold
-    from deskraft.node.config.keyring import Keyring, SecretError
-    from deskraft.node.storage.backup_key import RecoveryKey
-
     if (registration == "domain") != bool(domains):
         raise click.UsageError("--registration domain and --domain must be used together")
     key = RecoveryKey.generate() if key_path is None else read_recovery_key(key_path)
@@ -126,8 +119,6 @@ def init(
 def _choose_registration(
     path: Path, config: Config, registration: str | None, domains: tuple[str, ...]
 ) -> None:
-    from deskraft import scaffold
-
     if registration is None:
         return
     chosen = config.bootstrap.registration if config.bootstrap else None

@@ -1,7 +1,5 @@
 """Gets the operator's consent to a leap of the cluster's time, for `restore` and `recover` of very old data."""
 
-from __future__ import annotations
-
 import sys
 
 import click

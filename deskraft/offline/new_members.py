@@ -4,8 +4,6 @@ cluster.yml lists the members of the first day, and the data records all later c
 that no operator is likely to want, the commands stop and ask which one counts.
 """
 
-from __future__ import annotations
-
 import secrets
 import shutil
 from collections.abc import Collection, Iterator, Mapping, Sequence

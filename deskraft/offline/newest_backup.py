@@ -1,7 +1,5 @@
 """`cluster restore --also`: finds the newest among scheduled and hand-made backups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,15 +1,12 @@
 """`deskraft cluster recover`: creates a new cluster from the files of surviving members."""
 
-from __future__ import annotations
-
-import asyncio
 import os
 import re
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import nullcontext
 from pathlib import Path
-from typing import TYPE_CHECKING
+lazy import asyncio
 
 import click
 
@@ -21,12 +18,22 @@ from deskraft.offline.options import (
     with_time_leap,
 )
 from deskraft.offline.verify import print_reports
-
-if TYPE_CHECKING:
-    from deskraft.node.backup.recovery import Survivor
-    from deskraft.node.backup.verify import Examined
-    from deskraft.node.config.cluster_file import Config
-    from deskraft.node.failed_steps import Position
+lazy from deskraft.api.server.join import JoinError, running
+lazy from deskraft.node.backup.recovery import (
+    Survivor,
+    UnfitError,
+    best_survivor,
+    folders_to_examine,
+    refuse_running,
+)
+lazy from deskraft.node.backup.recovery import recover as make_cluster
+lazy from deskraft.node.backup.skipping import interrupting_hangs, suspended, version_needed
+lazy from deskraft.node.backup.verify import Examined
+lazy from deskraft.node.config.cluster_file import Config
+lazy from deskraft.node.errors import StorageError
+lazy from deskraft.node.failed_steps import Position
+lazy from deskraft.offline.leap_consent import LeapConsent
+lazy from deskraft.offline.new_members import NewMembers
 
 _HALF_RECOVERED = (
     "The new cluster may be incomplete, so start none of its nodes. No old data was deleted: "
@@ -107,13 +114,6 @@ def recover(
       deskraft cluster recover --from data/n1 --from /media/saved/n4 --yes
     """
     context.require_unix()
-    from deskraft.node.backup.recovery import UnfitError, best_survivor, folders_to_examine, refuse_running
-    from deskraft.node.backup.recovery import recover as make_cluster
-    from deskraft.node.backup.skipping import interrupting_hangs
-    from deskraft.node.errors import StorageError
-    from deskraft.offline.leap_consent import LeapConsent
-    from deskraft.offline.new_members import NewMembers
-
     if skip and resume:
         raise click.UsageError("--skip cannot be combined with --resume")
     config = read_config(config_path)
@@ -181,8 +181,6 @@ def _refuse_running(config: Config, recorded: Iterable[str]) -> None:
 
     A running member may have newer data than these files, and two clusters must not serve the same users.
     """
-    from deskraft.api.server.join import JoinError, running
-
     addresses = {node.api for node in config.nodes.values()}.union(recorded)
     try:
         members = asyncio.run(running(config, sorted(addresses)))
@@ -199,8 +197,6 @@ def _refuse_running(config: Config, recorded: Iterable[str]) -> None:
 
 
 def _summary(survivor: Survivor, reports: list[Examined]) -> dict[str, object]:
-    from deskraft.node.backup.skipping import suspended, version_needed
-
     return {
         "survivor": survivor.node_id,
         "index": survivor.index,
@@ -271,8 +267,6 @@ def _describe_effects(survivor: Survivor) -> str:
 
 
 def _describe_steps(survivor: Survivor) -> Iterator[str]:
-    from deskraft.node.backup.skipping import suspended, version_needed
-
     yield from (f"SKIPPED: {failure}" for failure in survivor.skipped)
     yield from (f"RESUMED: {job}" for job in survivor.resumed)
     for job in suspended(survivor.state):

@@ -1,13 +1,15 @@
 """`deskraft cluster recovery-code`: a one-time code for an administrator who lost the password or all second factors."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 
 import click
 
 from deskraft.client.cli import context
+lazy from deskraft.api.accounts.factors import operator_codes
+lazy from deskraft.api.auth.login_names import canonical_login
+lazy from deskraft.api.core.problems import ApiError
+lazy from deskraft.node.config.keyring import Keyring, SecretError
 
 
 @click.command("recovery-code")
@@ -30,11 +32,6 @@ def recovery_code(login: str, secret_file: Path, password: bool) -> None:
       deskraft cluster recovery-code admin --secret-file /etc/deskraft/secret --password
     """
     context.require_unix()
-    from deskraft.api.accounts.factors import operator_codes
-    from deskraft.api.auth.login_names import canonical_login
-    from deskraft.api.core.problems import ApiError
-    from deskraft.node.config.keyring import Keyring, SecretError
-
     purpose = operator_codes.FOR_PASSWORD if password else operator_codes.FOR_FACTOR
     try:
         code = operator_codes.make(

@@ -1,7 +1,5 @@
 """Keeps `cluster restore` from rolling back a running cluster by accident."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from concurrent.futures import ThreadPoolExecutor

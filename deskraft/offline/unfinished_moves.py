@@ -3,8 +3,6 @@
 The stored membership cannot tell such a node from a retired one, so the removal's audit record has the node's new addresses.
 """
 
-from __future__ import annotations
-
 import json
 
 from msgspec import structs

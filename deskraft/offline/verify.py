@@ -1,10 +1,7 @@
 """`deskraft cluster verify`: checks running members, data directories or a backup."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -18,9 +15,10 @@ from deskraft.offline.options import (
     with_recovery_key,
     with_secret_file,
 )
-
-if TYPE_CHECKING:
-    from deskraft.node.backup.verify import Examined
+lazy from deskraft.migration.backups import examine
+lazy from deskraft.node.backup.verify import Examined, examine_backup, examine_directories
+lazy from deskraft.node.errors import StorageError
+lazy from deskraft.node.storage.backup import is_format_0
 
 
 @click.command()
@@ -62,10 +60,6 @@ def verify(
         verify_members()
         return
     context.require_unix()
-    from deskraft.node.backup.verify import Examined, examine_backup, examine_directories
-    from deskraft.node.errors import StorageError
-    from deskraft.node.storage.backup import is_format_0
-
     if data_dir is not None:
         folders = data_directories(data_dir)
         reports = examine_directories(folders)
@@ -74,11 +68,10 @@ def verify(
         try:
             with rereadable(path, key_path) as file:
                 if is_format_0(file):
-                    from deskraft.migration.backups import examine
-
                     reports = [examine(file)]
                 else:
-                    reports = [examine_backup(file, key_for_backup(file, key_path, secret_file, config_path))]
+                    key = key_for_backup(file, key_path, secret_file, config_path)
+                    reports = [examine_backup(file, key)]
             reports[0].subject = str(path)
         except (StorageError, OSError) as error:
             reports = [Examined(str(path))]

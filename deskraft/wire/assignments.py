@@ -1,7 +1,5 @@
 """Fixed desks."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct, field

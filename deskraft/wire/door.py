@@ -1,7 +1,5 @@
 """Current seat availability, kiosks and QR codes."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct

@@ -1,7 +1,5 @@
 """Response types of the paginated event feed and the user's inbox."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """What the verdict, the doctor, the log and errors say about certificates that expire."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from deskraft.wire.cluster import ExpiryView

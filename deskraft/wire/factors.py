@@ -1,7 +1,5 @@
 """Second factors: passkeys, authenticator apps, recovery codes, and the policy that requires them."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """What the verdict, the commands and the doctor say about lasting failures of background work."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from deskraft.wire.cluster import FailureView

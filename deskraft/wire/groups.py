@@ -1,7 +1,5 @@
 """Groups of people."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from deskraft.wire.bookings import PersonView

@@ -1,7 +1,5 @@
 """The keys of a cluster, without their secrets."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Struct

@@ -4,8 +4,6 @@ The cluster stores a future voter as a learner until it has caught up, so its re
 node's join file does, and the operator may have deleted the local copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 # With so many voters, the cluster does not lack a vote.

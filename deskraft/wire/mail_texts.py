@@ -1,7 +1,5 @@
 """Custom mail templates."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct

@@ -4,14 +4,12 @@ Ids are ASCII because they appear in paths and file names; names may use any scr
 command is proposed, so newer transliteration tables never change the result of replaying a log.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Callable, Iterable, Sequence
 from itertools import count
 
-from anyascii import anyascii
+lazy from anyascii import anyascii
 
 MAX_ID_LENGTH = 32
 SEAT_ID_PATTERN = "^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$"

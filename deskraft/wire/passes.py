@@ -1,7 +1,5 @@
 """Passes. Amounts are days or hours; hours may have a fraction."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, get_args
 
 from msgspec import Meta, Struct

@@ -1,7 +1,5 @@
 """The report by person, with which an administrator closes a month."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct

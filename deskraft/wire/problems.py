@@ -1,7 +1,5 @@
 """Error responses (RFC 9457 problem details) and their parts."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType

@@ -1,7 +1,5 @@
 """Finds out from the nodes' link failures which node is refused, by which peers, and why."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Response types of the security log."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Struct

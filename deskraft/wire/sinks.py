@@ -1,7 +1,5 @@
 """Response types for sinks (the destinations of event delivery) and their dead letters."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Single sign-on: identity providers, linked accounts, and users who await approval."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Combines the nodes' views into what each node can do, and counts the failures that the cluster survives."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from itertools import combinations
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Response types for table imports and public holidays."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct

@@ -1,7 +1,5 @@
 """Parses dates and times of day from user input. Ambiguous input is rejected."""
 
-from __future__ import annotations
-
 import re
 from datetime import date, timedelta
 

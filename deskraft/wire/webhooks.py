@@ -1,7 +1,5 @@
 """Webhook views for administrators."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct

@@ -1,7 +1,5 @@
 """A member's week: the coming open days, with the member's bookings, their team and a desk to book."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta, Struct

@@ -3,8 +3,6 @@
 Precomputed sums would not work: distinct counts and medians are not additive, and reports use the current local days, zones and groups.
 """
 
-from __future__ import annotations
-
 import zlib
 from array import array
 from bisect import bisect_left

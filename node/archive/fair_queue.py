@@ -1,7 +1,5 @@
 """Fair queueing for the archive's reader threads: each caller runs one read at a time, and their further reads wait."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar

@@ -7,8 +7,6 @@ Rows are passed in bulk as JSON arrays: `sqlite3` releases the GIL for each row,
 wait to reacquire it each time.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sqlite3
@@ -17,7 +15,7 @@ import zlib
 from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from msgspec import DecodeError, json, msgpack
 
@@ -27,9 +25,7 @@ from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction, Row, decode_facts, decode_personal
 from deskraft.statemachine.booking.bookings.usage import used_range
 from deskraft.statemachine.record import CELLS_PER_DAY
-
-if TYPE_CHECKING:
-    from deskraft.node.archive.row_filter import Wanted
+lazy from deskraft.node.archive.row_filter import Wanted
 
 FORMAT = 5
 PERIOD_CELLS = 8 * CELLS_PER_DAY  # The number of cells that one row of the `taken` table covers.

@@ -1,7 +1,5 @@
 """Keeps the index up to date with the archive, on a dedicated thread. Imported only if there is an archive."""
 
-from __future__ import annotations
-
 import logging
 import sqlite3
 from collections.abc import Callable

@@ -5,8 +5,6 @@ goes to a table and to its mirror, which share no page, and every read compares 
 table name.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from typing import Any
 

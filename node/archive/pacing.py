@@ -4,8 +4,6 @@ While another thread computes, the loop waits for a full switch interval after e
 priority would be worse: it could be preempted while it holds the GIL.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextvars import ContextVar
 from threading import Event

@@ -3,8 +3,6 @@
 The row at a position in a user's list changes only through redaction or loss, so the cache may be incomplete but is never wrong.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 
 from msgspec import msgpack

@@ -4,8 +4,6 @@ Each read takes an `ArchiveView`. A caller that takes the view and reads the sta
 exactly once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time
@@ -14,7 +12,6 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from functools import cache, cached_property, partial
 from itertools import batched
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from deskraft.node.archive import segments
 from deskraft.node.archive.columns import Batch
@@ -30,10 +27,8 @@ from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of, decode_facts, segment_of
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.state import State
-
-if TYPE_CHECKING:
-    from deskraft.node.archive.index import Index
-    from deskraft.node.archive.indexer import Indexer
+lazy from deskraft.node.archive.index import Index
+lazy from deskraft.node.archive.indexer import Indexer
 
 READ_THREADS = 2
 MAX_CACHED_ROWS = 16_384
@@ -80,8 +75,6 @@ class ArchiveReader:
 
     @cached_property
     def _indexer(self) -> Indexer:
-        from deskraft.node.archive.indexer import Indexer  # Imported lazily, because it loads SQLite.
-
         return Indexer(self._disk, self._folder)
 
     @property

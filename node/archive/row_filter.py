@@ -1,7 +1,5 @@
 """The filter for archive searches. It is separate from the index module, which imports SQLite."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 ANY_TIME = (0, 1 << 40)

@@ -10,8 +10,6 @@ A file is never changed in place: it is written under another name, synced and r
 expects are ignored. Rows that were declared lost are `LOST_ROW`; a segment with only such rows is built without reading a file.
 """
 
-from __future__ import annotations
-
 import errno
 import struct
 import zlib

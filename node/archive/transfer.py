@@ -5,8 +5,6 @@ a disconnect. A sender whose log is busy also limits itself to `BUSY_BYTES_PER_S
 pipeline turn.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Generator
 from typing import Any

@@ -4,8 +4,6 @@ A call on a hung network file system cannot be interrupted. The attempt then end
 runs when the call returns, so an attempt never holds more than one thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -31,8 +31,6 @@ with `resume`, it runs suspended timers and upkeep again. Neither needs a lost m
 aside, and the new ones take their names. No step deletes an existing file.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence

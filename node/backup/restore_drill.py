@@ -4,8 +4,6 @@ The member runs alone, on loopback, with its own secret. It runs no API, outbox 
 in its state are never sent.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import tempfile

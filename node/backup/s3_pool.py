@@ -3,8 +3,6 @@
 Import this module only where a bucket is used, because urllib3 comes with the optional extra `s3`.
 """
 
-from __future__ import annotations
-
 import socket
 import sys
 from pathlib import Path

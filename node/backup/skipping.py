@@ -8,8 +8,6 @@ snapshot without that step.
 the failing entry. That entry's other commands, and all later entries, are applied too; their clients got "outcome unknown".
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager

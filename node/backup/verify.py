@@ -19,8 +19,6 @@ Limits: entries at the end of a journal may be uncommitted; they are replayed an
 would mistake for a torn write only produces a note (`node.storage.wal` explains why).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise

@@ -4,8 +4,6 @@ The list has one hexadecimal SHA-1 hash per line, optionally followed by a colon
 disk, so its size does not affect memory use.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

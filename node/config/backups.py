@@ -1,7 +1,5 @@
 """The `s3` and `bootstrap.backup` sections of cluster.yml: this node's access to object storage, and the initial backup schedule."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

@@ -10,8 +10,6 @@ membership (`ConfigurationAt`), with the same rules for ids and addresses.
 This module opens no socket and does not touch the data directory. The YAML helpers are in `yaml_source.py`.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable, Iterable

@@ -8,8 +8,6 @@ data keys for data created from then on. The `storage` key is random. The `webho
 secret, so a webhook created under rules version 1 keeps its signing secret.
 """
 
-from __future__ import annotations
-
 import secrets
 from typing import Literal
 

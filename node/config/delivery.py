@@ -7,8 +7,6 @@ Passwords are never in the file: `password_env` names an environment variable. A
 (`with_passwords`); other readers of the file do not need it.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import re

@@ -4,8 +4,6 @@ A retried request therefore gets the same secret, every node can derive it again
 its SHA-256 hash.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from typing import Protocol

@@ -3,8 +3,6 @@
 It holds what differs between hosts, so cluster.yml stays the same on all of them and can be replaced at any time.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The `bootstrap.oidc` section of cluster.yml: the identity providers of a new cluster."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import NamedTuple, cast, get_args

@@ -1,7 +1,5 @@
 """Preset settings for well-known identity providers, taken from their documentation."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 DEFAULT_SCOPES = ("openid", "profile", "email")

@@ -1,7 +1,5 @@
 """The placeholder space that `deskraft init` writes into a new cluster.yml. The web page's setup guide replaces it."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.state import State
 
 ID, NAME, SEAT_IDS = "hq", "Office", ("A1", "A2", "A3", "A4")

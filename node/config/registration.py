@@ -1,7 +1,5 @@
 """`bootstrap.registration` and `bootstrap.registration_domains` of cluster.yml: who may register on a new cluster."""
 
-from __future__ import annotations
-
 import re
 from typing import cast
 

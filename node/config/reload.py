@@ -4,8 +4,6 @@ Changes to all other settings are reported as needing a restart, except `bootstr
 For `tls` and `peer_tls`, changed files and modes are reloaded, but enabling or disabling TLS needs a restart.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

@@ -5,10 +5,11 @@ snapshot alone therefore does not reveal it, any line can decrypt it during a ro
 lines.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterable
+
+lazy from cryptography.exceptions import InvalidTag
+lazy from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage import backup_key
@@ -20,17 +21,12 @@ _NONCE_BYTES = 12
 
 def encrypt(key: bytes, plain: bytes, label: str) -> bytes:
     """Encrypt with AES-GCM and return nonce, ciphertext and tag. Decryption requires the same `label`."""
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-
     nonce = secrets.token_bytes(_NONCE_BYTES)
     return nonce + AESGCM(key).encrypt(nonce, plain, label.encode())
 
 
 def decrypt(keys: Iterable[bytes], box: bytes, label: str) -> bytes | None:
     """Decrypt the output of `encrypt`, trying each key. Return None if no key authenticates it."""
-    from cryptography.exceptions import InvalidTag
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-
     for key in keys if len(box) > _NONCE_BYTES else ():
         try:
             return AESGCM(key).decrypt(box[:_NONCE_BYTES], box[_NONCE_BYTES:], label.encode())

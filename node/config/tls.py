@@ -3,8 +3,6 @@
 Both are optional. The file is the same on every machine, so `{id}` in the certificate and key paths is replaced by the node id.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal

@@ -1,7 +1,5 @@
 """The `cluster.yml` settings for client access, rate limits, logging and tracing."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable

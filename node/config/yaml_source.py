@@ -5,8 +5,6 @@ The text is first composed into YAML nodes, where duplicate keys are still visib
 length with the key's full name, such as `nodes.n2.api`.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 import reprlib

@@ -1,7 +1,5 @@
 """The name and logo under which emails and pages appear."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import NamedTuple
 

@@ -15,8 +15,6 @@ the cluster's control.
 The mapping is a table with one function per event type, and a test checks that none is missing.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from datetime import date

@@ -8,8 +8,6 @@ Only the last day's events count, so ordinary use never reaches the share, howev
 sinks are ignored, and administrators are exempt, so that they can import data and pause the sink. Nothing here is replicated.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from deskraft.node.replica import OverloadedError

@@ -12,8 +12,6 @@ Guarantees for calendar apps:
 - Times are in UTC, so no `VTIMEZONE` is needed. Only a series in an email has its own `UID` and local times (`mail/itip.py`).
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterable, Sequence

@@ -6,8 +6,6 @@ the leader. Date patterns are fixed here, because they change between CLDR relea
 A time is always printed with its zone and offset, because the recipient may be in a different zone than the desk.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, time
 from typing import Literal, NamedTuple
 

@@ -15,8 +15,6 @@ The caller invokes `turn` regularly, performs the returned actions, and reports 
 and `confirmed`. The simulator drives this same class (`scripts/tools/simulator/outbox.py`).
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ event is waiting, the first account's newest retries become dead letters. While 
 the whole table and loses nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from deskraft.statemachine.delivery.sinks.eviction import account_of

@@ -4,8 +4,6 @@ A bug here or in a transport must not stop a node that takes bookings. The error
 the outbox restarts from the replicated cursors.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import dataclasses

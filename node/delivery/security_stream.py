@@ -4,8 +4,6 @@ instead of the event.
 Client addresses therefore never enter the feed, pending retries or dead letters, and never reach other sinks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -20,8 +20,6 @@ due once this leader has waited out its delay on the monotonic clock.
 **Lazy cursor.** The cursor moves past events that the sink filters out with the next delivery, or after LAZY_EVENTS of them.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Finds a sink's urgent events however far back in the queue they are, so that a code does not wait behind a backlog of invitations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition

@@ -4,8 +4,6 @@ When staff free the seat, the booking's status and its event say "cancelled". Th
 push messages, the inbox, chats and calendars show it as they show an early end.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.approval.held_places import place_of

@@ -5,8 +5,6 @@ zone is written as one fixed offset, or as one pair of yearly clock changes. Tha
 rules change. The caller finds those dates with `is_exact`, and gives their times in UTC.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The hand-over rule for high latency: a leader that is far from a majority hands over to a nearer voter."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable

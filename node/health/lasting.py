@@ -1,7 +1,5 @@
 """Tells lasting observations from passing ones."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Hashable
 

@@ -4,8 +4,6 @@ No report carries bandwidth, and heartbeats queue behind entries. So a thin line
 uncommitted, and a long round trip says nothing about the line while the leader's own entries fill it.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from itertools import groupby, islice
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The duration of a node's recent journal syncs."""
 
-from __future__ import annotations
-
 from collections import deque
 from statistics import median_low
 

@@ -1,7 +1,5 @@
 """The hand-over rule for a slow disk: the leader hands over to a voter whose disk is clearly faster."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -10,8 +10,6 @@ fastest followers. The transfer is the one that an operator can request. Electio
 node still leads when it is needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from deskraft.node.health.far_leader import FarLeader

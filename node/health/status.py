@@ -1,7 +1,5 @@
 """A node's view of the cluster's members, as `GET /api/v1/cluster` returns it."""
 
-from __future__ import annotations
-
 from deskraft.node import upgrades
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.membership import MemberEntry, Role

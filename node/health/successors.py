@@ -1,7 +1,5 @@
 """What the hand-over rules share: estimates of how each voter would do as leader, and the transfer itself."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from deskraft.node.health.links import round_trip_seconds, sync_seconds

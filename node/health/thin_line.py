@@ -1,7 +1,5 @@
 """The hand-over rule for low bandwidth: a leader whose entries are stuck on its own line hands over."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

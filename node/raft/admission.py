@@ -11,8 +11,6 @@ A member stops immediately if a peer reports a cluster version that the member c
 has already applied the upgrade.
 """
 
-from __future__ import annotations
-
 from deskraft.node.errors import FailStopError, OtherProgramError
 from deskraft.node.raft.membership import Verdict, why_stopped
 from deskraft.node.raft.program import OTHER_VERSION

@@ -6,8 +6,6 @@ therefore a token bucket: time drains it, and bytes refill it. It starts afresh 
 unfinished, so a queue of messages counts as one.
 """
 
-from __future__ import annotations
-
 USABLE_BYTES_PER_SECOND = 64_000  # At this rate or above, a peer's arriving bytes always count as contact.
 PATIENCE_SECONDS = 4.0  # Arriving bytes stop counting once they have fallen this far behind that rate.
 

@@ -11,8 +11,6 @@ the rate for the rest.
 Kafka throttles out-of-sync replicas for the same reason (KIP-73).
 """
 
-from __future__ import annotations
-
 from deskraft.node.raft.log import COMMAND, INDEX, MESSAGE_BYTES, Entry, RaftLog
 
 BACKLOG_BYTES_PER_SECOND = 12 << 20  # The maximum catch-up rate: 100 MiB in 8 s.

@@ -18,8 +18,6 @@ Limitation: if *all* machines in cluster.yml lose their disks, only a running me
 reveal that an old cluster exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 
 from deskraft.node.raft.log import RaftLog

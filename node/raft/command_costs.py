@@ -12,8 +12,6 @@ only as far as it is used, and is reset after a pause (RFC 5681, 4.1; RFC 7661).
 at a time does not entitle an account to a burst.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Callable
 

@@ -19,8 +19,6 @@ snapshot. Such copies cannot outvote a correct member. But if every other member
 left to detect it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from deskraft.node.raft.digest_check import DigestCheck

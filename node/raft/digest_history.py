@@ -10,8 +10,6 @@ The last RECEIPTS_KEPT digests are kept in memory. After a restart the history b
 length differs between members. An entry without commands leaves the digest unchanged.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.store.tables import DIGEST_BYTES
 
 RECEIPTS_KEPT = 65_536  # Number of recent state digests kept in memory (1 MiB).

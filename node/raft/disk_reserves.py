@@ -4,8 +4,6 @@ A report is valid for WORD_SECONDS. A member that is absent for longer does not 
 because entries committed during its absence are stored only on the other members' disks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 WORD_SECONDS = 60.0  # How long a node's report of its disk space stays valid; longer than a restart takes.

@@ -3,8 +3,6 @@
 None runs before the frames taken with it are durable (`node.pipeline`).
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from deskraft.node.raft import messages as m

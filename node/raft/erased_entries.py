@@ -1,7 +1,5 @@
 """Determines whether the log's tail can still contain data of erased users; see `node.storage.erasure`."""
 
-from __future__ import annotations
-
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import ENTRY_PREFIX
 from deskraft.statemachine.protocol import decode_batch

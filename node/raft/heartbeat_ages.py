@@ -4,8 +4,6 @@ An age is the link's delay plus the difference between the two wall clocks. In t
 that difference cancels.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 
 SAMPLES = 10  # Only the youngest of this many heartbeats counts, because load delays some of them.

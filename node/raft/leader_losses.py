@@ -4,8 +4,6 @@ In a hand-over, the term rises while the old leader is still heard. In any other
 first.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 

@@ -25,8 +25,6 @@ Invariants: indexes are contiguous, and the entry before a snapshot's last entry
 PySyncObj compares both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from operator import itemgetter
 from typing import Any, Final

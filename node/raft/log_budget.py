@@ -1,7 +1,5 @@
 """Decides when the applied log costs more than a snapshot would, in memory or in replay at a restart."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from deskraft.statemachine.state import State

@@ -7,8 +7,6 @@ Fields and types added in later cluster versions are listed in `statemachine.ver
 The sender must check the state's version before it sends a new message type.
 """
 
-from __future__ import annotations
-
 import msgspec
 from msgspec import Struct
 

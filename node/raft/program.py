@@ -5,8 +5,6 @@ different states. So members connect only if their fingerprints match for the cl
 (`statemachine.versions`). Differences in later versions are ignored until then.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 OTHER_RULES = "other-rules"

@@ -3,8 +3,6 @@
 `node.raft.proposals` has the queue itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

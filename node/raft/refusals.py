@@ -13,8 +13,6 @@ No node can rule out an attempt that still waits unread on a paused node, so cli
 (`docs/integrating/api.md`, "How to retry").
 """
 
-from __future__ import annotations
-
 from deskraft.node.raft.effects import CommandResult, Fail
 from deskraft.node.raft.proposals import PendingCommands
 from deskraft.statemachine.outcomes import NOT_REMEMBERED, Outcome

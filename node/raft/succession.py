@@ -5,8 +5,6 @@ five-member cluster. A follower that has not taken over after SUCCESSOR_SECONDS 
 other candidates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from deskraft.node.raft.election import CAMPAIGN_SECONDS, LONGEST

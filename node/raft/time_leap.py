@@ -6,8 +6,6 @@ time stays unchanged until the nodes' clocks agree with that date, so a wrong cl
 does no lasting harm. Once log time has reached the date, the permit has no further effect.
 """
 
-from __future__ import annotations
-
 import time
 from datetime import UTC, datetime
 from typing import NamedTuple

@@ -21,8 +21,6 @@ lead-time report puts them in a separate row, FIXED.
 The computation yields to other tasks after each batch of `node.archive.columns`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from array import array
 from bisect import bisect_right

@@ -1,7 +1,5 @@
 """Shows a leaver's desks to the reports as already freed, so that freeing them changes no figure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from deskraft.statemachine.accounts.departures.dates import counted_desk, is_held

@@ -1,7 +1,5 @@
 """Booked time that reports must count individually: time after midnight, and time that two bookings of a seat share."""
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Seat occupancy as bitmaps, read from the state and the archive. All reports use this module, so their figures are consistent."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from time import perf_counter

@@ -7,8 +7,6 @@ The oldest stored settings also stand for the time before them. Their weekly hou
 come later, so they make no time of that period lost. Special days and outages have dates, so they do.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator

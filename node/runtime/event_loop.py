@@ -4,8 +4,6 @@ libuv resolves at most two names at a time, and waits for them at exit. Replacin
 take no resolver, such as the SMTP and NATS clients.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any

@@ -4,19 +4,14 @@ glibc retains freed memory: the holes in its heap, and up to 64 MiB at the end o
 member would stay at the size of its largest backlog. With other C libraries, which lack these calls, this module does nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import resource
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
-from typing import TYPE_CHECKING
+lazy from ctypes import CDLL
 
 from deskraft.node.runtime.timers import until_next
-
-if TYPE_CHECKING:
-    from ctypes import CDLL
 
 CHECK_SECONDS = 2.0
 TRIM_EVERY_CHECKS = 8

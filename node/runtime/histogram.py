@@ -1,7 +1,5 @@
 """A histogram with Prometheus-style upper-bound buckets."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 
 SECONDS = (0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.5)

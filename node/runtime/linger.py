@@ -6,8 +6,6 @@ trade-off with a fixed delay. Here the delay grows in steps while the event loop
 So a node with spare capacity adds no delay, and a delay that leaves the node idle shrinks automatically.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

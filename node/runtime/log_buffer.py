@@ -3,8 +3,6 @@
 The oldest lines are dropped first, because the last lines say why a node exited.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import select

@@ -3,8 +3,6 @@
 In JSON, the `key=value` pairs at the start of a message become separate fields.
 """
 
-from __future__ import annotations
-
 import atexit
 import io
 import json

@@ -4,8 +4,6 @@ A timer fires every `EVERY_SECONDS`, so any longer pause is detected. Each timer
 process is sampled only every `IDLE_SECONDS`, because the timers would otherwise be most of its work.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from bisect import bisect_left

@@ -3,8 +3,6 @@
 An idle node spends most of its CPU time on waking up with cold caches, not on the work itself.
 """
 
-from __future__ import annotations
-
 import time
 
 

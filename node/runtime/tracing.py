@@ -5,8 +5,6 @@ and all members make the same sampling decision. Spans are created after the wor
 thread through a bounded queue.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ state. Errors in a connection's `data_received` are exempt: the loop closes that
 an error must not be able to stop the member.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from types import TracebackType

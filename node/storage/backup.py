@@ -22,8 +22,6 @@ A restore creates a new cluster (`node.storage.new_cluster`). It has all data of
 passwords, but not the sessions.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence

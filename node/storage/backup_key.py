@@ -21,12 +21,13 @@ Limitation: anyone with a member's secret file can forge a backup. They could eq
 data.
 """
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Callable, Sequence
 from hashlib import blake2b
 from typing import Any, Self
+
+lazy import pyrage
+lazy from pyrage import IdentityError, RecipientError, x25519
 
 Unseal = Callable[..., bytes | None]  # The type of `node.config.sealing.unseal` with its keyring bound.
 
@@ -52,8 +53,6 @@ class BackupKey:
 
     def __init__(self, recipient: str, proof_key: bytes) -> None:
         """Create the key from an age recipient (`age1…`) and a 32-byte proof key. Raises RecoveryError."""
-        from pyrage import RecipientError, x25519
-
         try:
             self.recipient: Any = x25519.Recipient.from_str(recipient)
         except RecipientError:
@@ -118,15 +117,11 @@ class RecoveryKey:
     @classmethod
     def generate(cls) -> Self:
         """Generate a random key."""
-        from pyrage import x25519
-
         return cls(x25519.Identity.generate())
 
     @classmethod
     def from_seed(cls, seed: bytes, unseal: Unseal) -> Self:
         """Create the key from a 32-byte seed that was derived from a secret file."""
-        from pyrage import x25519
-
         return cls(x25519.Identity.from_str(_identity_text(seed)), unseal)
 
     @classmethod
@@ -135,8 +130,6 @@ class RecoveryKey:
 
         The file must contain exactly one identity, and may contain `#` comments.
         """
-        from pyrage import IdentityError, x25519
-
         lines = [line.strip() for line in text.splitlines()]
         matches = [line for line in lines if line.upper().startswith(_IDENTITY_MARK)]
         if len(matches) != 1:
@@ -157,8 +150,6 @@ class RecoveryKey:
 
     def open(self, sealed: bytes) -> bytes:
         """Decrypt data encrypted for this key. Raises RecoveryError."""
-        import pyrage
-
         try:
             opened: bytes = pyrage.decrypt(sealed, [self._identity])
         except pyrage.DecryptError as error:
@@ -192,7 +183,5 @@ def _identity_text(seed: bytes) -> str:
 
 def seal(chunk: bytes, keys: Sequence[BackupKey]) -> bytes:
     """Encrypt the chunk so that the recovery key of any one of `keys` can decrypt it."""
-    import pyrage
-
     sealed: bytes = pyrage.encrypt(chunk, [key.recipient for key in keys])
     return sealed

@@ -6,8 +6,6 @@ own backups, and after a secret rotation anyone who kept the old file can read t
 recovery key with `deskraft init` removes both weaknesses.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -6,8 +6,6 @@ a mark too many, which the next confirmation removes, but never one too few. Ear
 files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from urllib.parse import quote, unquote
 

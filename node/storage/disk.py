@@ -13,8 +13,6 @@ data that a process has only read may not be durable, even after a later sync su
 (`node.storage.data_directory`).
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 from pathlib import Path

@@ -17,8 +17,6 @@ one fetched), the journal until the next snapshot, and LAST_SEGMENTS journal seg
 use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -15,8 +15,6 @@ an idle follower's disk in the same way, but less often.
 Time during which the event loop was blocked does not count, because no completion could be delivered then.
 """
 
-from __future__ import annotations
-
 import errno
 from collections import deque
 from typing import NamedTuple

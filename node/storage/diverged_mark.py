@@ -5,8 +5,6 @@ row until the next comparison. The mark's existence alone counts, so a crash or 
 empty does no harm. Its one line is for the operator. Releases up to 0.10.2 ignore the file.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path

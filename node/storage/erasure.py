@@ -18,17 +18,12 @@ are purged from this disk. If the file is missing, nothing counts as purged, whi
 unnecessary snapshot.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
-from typing import TYPE_CHECKING
 
 from deskraft.node.raft.erased_entries import settled_ms
 from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.state import State
-
-if TYPE_CHECKING:
-    from deskraft.node.raft.core import Core
+lazy from deskraft.node.raft.core import Core
 
 PURGE_AFTER_MS = 30 * 60_000
 # Users are promised that an erased account's data is removed from the disks within this time.

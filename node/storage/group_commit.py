@@ -14,8 +14,6 @@ Invariants:
   (`node.pipeline.Pipeline.fail`).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from functools import partial

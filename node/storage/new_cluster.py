@@ -18,8 +18,6 @@ session must not become valid again. Sessions are kept if nothing was lost (`Ori
 account.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping
 from contextlib import ExitStack, closing

@@ -7,8 +7,6 @@ Reads bypass the page cache, which after a failed sync can show data that was ne
 (`node.storage.wal`).
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 from pathlib import Path

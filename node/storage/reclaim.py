@@ -8,8 +8,6 @@ process dies. A file is truncated only when it can never be read again: its remo
 other link and no other reader.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import shutil

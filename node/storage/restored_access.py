@@ -3,8 +3,6 @@
 A restore lists them, and ends some.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 

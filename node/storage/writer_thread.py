@@ -3,8 +3,6 @@
 The thread only writes and syncs; the payloads are encoded on the event loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import queue
 import threading

@@ -7,8 +7,6 @@ authority, wrong host, server-only) fails at once with a one-line error.
 A reload (`api.cluster.reload`) replaces all certificates together. Open connections keep the old ones.
 """
 
-from __future__ import annotations
-
 import logging
 import ssl
 import time
@@ -18,16 +16,17 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from ipaddress import ip_address
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
+
+lazy from cryptography import x509
+lazy from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+lazy from cryptography.hazmat.primitives.hashes import SHA256
 
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.tls import TlsConfig
 from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.operating_system import chmod_advice
 from deskraft.wire.expiries import AUTHORITY_SETTING, RENEWAL_PAGE, WARNING_DAYS, with_renewal_page
-
-if TYPE_CHECKING:
-    from cryptography import x509
 
 # Warn this long before a certificate expires. Automatic renewal normally happens earlier.
 WARN_SECONDS = WARNING_DAYS * 86_400
@@ -111,8 +110,6 @@ class Certificates(NamedTuple):
 
 def is_for(certificate: bytes, host: str) -> bool:
     """Return whether a DER certificate is valid for the host name or IP address. A wildcard may match the first label (RFC 9525)."""
-    from cryptography import x509
-
     try:
         parsed = x509.load_der_x509_certificate(certificate)
         names = parsed.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
@@ -173,8 +170,6 @@ def _authority_ends_at(files: TlsConfig) -> float | None:
 
     Other CAs in `ca_file` do not count, such as the old one during a replacement.
     """
-    from cryptography import x509
-
     ends = []
     with suppress(OSError, ValueError):  # OpenSSL reads more formats than `cryptography` does.
         certificate, *candidates = x509.load_pem_x509_certificates(files.cert_file.read_bytes())
@@ -189,8 +184,6 @@ def _authority_ends_at(files: TlsConfig) -> float | None:
 
 
 def _has_issued(issuer: x509.Certificate, certificate: x509.Certificate) -> bool:
-    from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
-
     try:
         certificate.verify_directly_issued_by(issuer)
     except InvalidSignature, UnsupportedAlgorithm, TypeError, ValueError:
@@ -200,9 +193,6 @@ def _has_issued(issuer: x509.Certificate, certificate: x509.Certificate) -> bool
 
 def _context(protocol: int, key: str, files: TlsConfig) -> tuple[Context, float]:
     """Load the certificate and key into an SSL context. Return the context and the certificate's expiry in Unix time."""
-    from cryptography import x509
-    from cryptography.hazmat.primitives.hashes import SHA256
-
     context = Context(protocol)
     try:
         if files.key_file.stat().st_mode & 0o007:

@@ -1,7 +1,5 @@
 """The asyncio protocols for both ends of a peer link. The wire protocol is in `node.transport.handshake`."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import secrets

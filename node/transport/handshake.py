@@ -21,8 +21,6 @@ enforces this: a modified, repeated, omitted or reordered frame fails verificati
 (`node.transport.connection`) and the simulator (`scripts/tools/simulator/network.py`) use the same `Dialler` and `Listener`.
 """
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The latest reasons why this node has no link with a peer, for `deskraft cluster status` and the doctor."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 

@@ -4,8 +4,6 @@ A failed look-up erases nothing. The name server may have died with another host
 name if another source follows `dns` in nsswitch.conf.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Sequence

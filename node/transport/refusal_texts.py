@@ -1,7 +1,5 @@
 """The reasons for refusing a peer, as both ends log them."""
 
-from __future__ import annotations
-
 from deskraft.node.raft.program import OTHER_RULES, OTHER_VERSION
 
 OTHER_HOST = "other-host"

@@ -8,8 +8,6 @@ The server accepts connections in batches. uvloop's own server accepts one in ea
 node is at most a hundred a second.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket

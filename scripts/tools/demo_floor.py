@@ -5,8 +5,6 @@ draws the desks itself. The image is downloaded on the first visit and every cur
 outlines.
 """
 
-from __future__ import annotations
-
 import math
 
 from PIL import Image, ImageDraw

@@ -2,8 +2,6 @@
 `free_slow_cores`.
 """
 
-from __future__ import annotations
-
 import select
 import socket
 import subprocess

@@ -3,8 +3,6 @@
 Idle priority is not enough, because an idle process still competes for caches and memory bandwidth.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import tempfile

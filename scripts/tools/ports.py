@@ -3,8 +3,6 @@
 Binding port 0 and closing the socket is not enough: the kernel may return that port again, or give it to another process.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import random

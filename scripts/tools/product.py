@@ -1,7 +1,5 @@
 """Names the parts of the product that a recorded run depends on, and hashes them, so that an edit repeats only the runs it can affect."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from hashlib import blake2b

@@ -5,8 +5,6 @@ here, derandomised Hypothesis (`conftest.py`), and a fixed corpus of simulator s
 `./scripts/nightly` runs the same tests with fresh seeds.
 """
 
-from __future__ import annotations
-
 import os
 import zlib
 

@@ -6,8 +6,6 @@ simulator runs uses sizes of 1, 2 and 3 (`Settings.small_limits`), as do the ran
 duration of a `with` block.
 """
 
-from __future__ import annotations
-
 import importlib
 import random
 import sys

@@ -1,7 +1,5 @@
 """What a sign or a proof does to an account's address. `addresses.py` says what each state allows."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

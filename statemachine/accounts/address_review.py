@@ -5,8 +5,6 @@ A timer takes the step in parts, each within the work budget. It reads the audit
 every user. That walk also stores the flat rates that earlier leavers had.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts import address_changes, addresses

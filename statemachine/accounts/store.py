@@ -1,7 +1,5 @@
 """Storage for users, account statuses, sessions and calendar feeds. Contains no business rules."""
 
-from __future__ import annotations
-
 from bisect import insort
 from collections import OrderedDict
 from itertools import islice

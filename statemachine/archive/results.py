@@ -4,8 +4,6 @@ An archived booking never changes, so these outcomes need no log entry. They mat
 writing a note is refused.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import FreeSeat, MarkNoShow

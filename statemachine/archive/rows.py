@@ -5,8 +5,6 @@ A row has a public part, which statistics need, and a salted personal part. The 
 and without the salt no guess at the personal data can be verified.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from hashlib import blake2s
 from typing import Literal, NamedTuple

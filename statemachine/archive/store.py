@@ -1,7 +1,5 @@
 """The archive's metadata in the replicated state. Its size grows with users and segments, not with rows."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Sequence
 

@@ -5,8 +5,6 @@ bookings: those that ended or were cancelled at least ARCHIVE_AFTER_MS ago. The 
 anyway, so an idle cluster stays idle. Only a retention period causes extra entries, because it sets a deadline.
 """
 
-from __future__ import annotations
-
 from hashlib import blake2s
 
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ inside the cutoff is not refunded. The cutoff does not apply to staff, to a book
 or to a waitlist promotion that came too late for the user to notice.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import deadlines, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking

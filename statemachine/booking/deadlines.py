@@ -4,8 +4,6 @@ Users cannot check in, and staff cannot approve, during an outage. From rules ve
 than LATE_MS late is therefore restarted. It is restarted only once, so that repeated outages cannot hold a seat for ever.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

@@ -3,8 +3,6 @@
 Once a hidden zone is released to all users, its seats can be booked by id and from the waitlist, but are never listed or offered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from deskraft.statemachine import gates

@@ -4,8 +4,6 @@ Time ahead is judged by the current hours and seats, so time that is reopened be
 passed stays lost: `record_losses` writes it into the booking's payment before the hours or the seat change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from deskraft.statemachine import gates

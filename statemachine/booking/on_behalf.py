@@ -1,7 +1,5 @@
 """Permissions for managing another user's series and waitlist entries. From rules version 3 on, deputies and the space's staff have them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from deskraft.statemachine import gates

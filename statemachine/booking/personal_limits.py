@@ -13,8 +13,6 @@ began.
 **Rooms and desks** are counted separately: a request is compared only with the user's bookings of the same kind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
 from operator import itemgetter

@@ -3,8 +3,6 @@
 The waitlist, the API's reference and the web page all derive their lists from `POLICY_REFUSALS`.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 from msgspec import Struct

@@ -3,8 +3,6 @@
 This code is frozen, so that old logs replay unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from deskraft.statemachine import gates

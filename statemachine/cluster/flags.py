@@ -1,7 +1,5 @@
 """The names of the cluster-wide boolean flags."""
 
-from __future__ import annotations
-
 PEER_TLS = "peer-tls-required"
 BACKUPS_CHOSEN = "backups-chosen"  # A backup schedule was set or disabled, so `bootstrap.backup` is ignored.
 REGISTRATION_SEEDED = "registration-seeded"  # `bootstrap.registration` was already processed and is ignored.

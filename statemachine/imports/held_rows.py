@@ -4,8 +4,6 @@ While a row waits, an address in doubt opens no account (`accounts/addresses.py`
 each doubt once.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts import address_changes, addresses
 from deskraft.statemachine.accounts.departures.rules import follow_held_rows

@@ -1,7 +1,5 @@
 """Imports of people, seats and bookings: records, commands and events."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.departures.model import Leaving
 from deskraft.statemachine.accounts.users.model import Listing
 from deskraft.statemachine.booking.front_desk.model import BookFor

@@ -8,8 +8,6 @@ archive. After that check, only another history import can add a past booking un
 imports, and a command that was checked at a different count is refused with `rules-changed`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from hashlib import blake2s
 

@@ -11,8 +11,6 @@ bookings that administrators make, but may not overlap. An import gets one audit
 its owner.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import Counter
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Storage for the held rows of a staff list. Contains no business rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ An import only undoes its own work. It removes a person from the groups that a l
 That restores the staff roles, but never the administrator's role: the row may be a namesake's.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

@@ -12,8 +12,6 @@ recomputes the checksum from the restored tables and compares it with the traile
 partly filled state is discarded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from hashlib import blake2b
 from typing import Any

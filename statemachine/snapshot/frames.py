@@ -5,8 +5,6 @@ lost, duplicated, reordered or foreign frame is detected before its data is used
 may be split at any byte.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from hashlib import blake2b
 

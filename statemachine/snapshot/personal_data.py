@@ -4,8 +4,6 @@ Every table declares this in `tables/`. `tests/statemachine/test_erasure.py` che
 the reference lists them. Erasure itself is in `accounts/users/rules.py`.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """An index of the rows that a user wrote on other people's data, so that erasure finds them without a scan."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from deskraft.statemachine.accounts.users.model import ERASED

@@ -1,7 +1,5 @@
 """Frees the memory of large discarded tables incrementally, a little with each log entry. Not part of the replicated state."""
 
-from __future__ import annotations
-
 from typing import Any
 
 # Items freed per step. Freeing a hundred thousand sessions at once would block the event loop.

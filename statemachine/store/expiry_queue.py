@@ -1,7 +1,5 @@
 """Finds the expired rows of a table, in order of expiry."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from heapq import heappop, heappush
 from typing import Protocol

@@ -15,8 +15,6 @@ view costs nothing. Code that iterates a table must keep a reference to the view
 A view is iterated on the thread that applies entries. Any entry may be applied between two iteration steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
 from itertools import batched, chain

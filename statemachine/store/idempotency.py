@@ -3,8 +3,6 @@
 `State._decide` chooses which outcomes are cached. Outcomes of client keys are kept for `KEEP_CLIENT_KEY_MS`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from deskraft.statemachine.keys import key_name

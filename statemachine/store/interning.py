@@ -1,7 +1,5 @@
 """Interning of equal values. Without it, a third of a decoded booking's memory is copies of its space, seat, user and cells."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 

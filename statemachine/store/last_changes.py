@@ -9,8 +9,6 @@ latest index among evicted names, and a restored state reports its snapshot's in
 too low. Members may have different results, so rules must not read them.
 """
 
-from __future__ import annotations
-
 NAMES_KEPT = 16_384
 SPACES = "spaces"
 WAITS_ELSEWHERE = "waits-elsewhere"  # A booking has ended a waitlist entry of another space.

@@ -11,8 +11,6 @@ Full pages are tuples, because the garbage collector does not track a tuple of u
 add nothing to a collection.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ Code that replaces or deletes one of these records must first give the old recor
 also describes the row order). Added rows need no pre-image.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from weakref import ref
 

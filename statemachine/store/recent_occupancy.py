@@ -12,8 +12,6 @@ nothing else changes a bitmap.
 the oldest index that can still be queried. Members may have different floors, so rules must not read this history.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator
 from struct import Struct

@@ -1,7 +1,5 @@
 """Charges the stores' table scans to the work budget of the entry being applied (`statemachine/budget.py`)."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.context import ApplyContext
 
 ROWS_PER_WORK = 2  # Rows per work unit, for rows that Python code looks up and tests.

@@ -8,8 +8,6 @@ Each table and its indexes are in the store module of their feature. Operations 
 `pre_images.py` notifies frozen views before a change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from sys import maxsize
 

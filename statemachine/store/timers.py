@@ -1,7 +1,5 @@
 """Timer deadlines and their subjects. `statemachine/upkeep.py` fires them."""
 
-from __future__ import annotations
-
 from heapq import heapify, heappop, heappush
 
 # A timer's subject is one of these prefixes and an id. Each prefix has a `@timer_handler`.
@@ -29,6 +27,7 @@ DEPARTURE_DUE = "l:"
 MAKERS_DUE = "d:"
 SHIFT_DUE = "z:"
 ADDRESS_REVIEW_DUE = "a:"
+PREFIXES = frozendict({name: prefix for name, prefix in globals().items() if name.endswith("_DUE")})
 # Stale heap entries allowed beyond twice the number of live timers.
 STALE_DUES_KEPT = 1_000
 

@@ -1,7 +1,5 @@
 """Fixtures that serve the API of an in-memory single-node cluster, with cheap password hashing and a frozen clock."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from functools import cache

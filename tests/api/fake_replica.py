@@ -5,8 +5,6 @@ explicitly. The membership starts with the three nodes of the test configuration
 `node.raft.membership`; each change increments the configuration index.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import tempfile

@@ -3,8 +3,6 @@
 Tests against real providers are in tests/integration/test_sso.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any

@@ -4,8 +4,6 @@ All applications with the same paths share one complete router, which decides wh
 builds its own route and dispatcher for that path when the first such request arrives.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache, cached_property
 from typing import Any

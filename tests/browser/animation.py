@@ -3,8 +3,6 @@
 `scripts/screenshots` runs this against `deskraft demo`. The phone is served by the node that is killed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -4,8 +4,6 @@ Each time Playwright polls an assertion about one element and finds it unmet, it
 needs an error message. `Locator.wait_for` and assertions about lists do not. So the methods below wait with those.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from playwright import async_api

@@ -1,7 +1,5 @@
 """Locators and actions for the booking screen, and date helpers for the test spaces' time zone."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from playwright.async_api import Locator, Page

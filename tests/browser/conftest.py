@@ -9,8 +9,6 @@ so does a fault that `watch.js` sees. Failed API requests do not, because tests 
 and killed nodes. If no Chromium starts, every test here is skipped with the reason.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager

@@ -4,8 +4,6 @@ The pages' pixels come from Chromium's screencast and play at their real speed. 
 a tap and the terminal are drawn around them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import io

@@ -1,7 +1,5 @@
 """Presses at a position that was chosen earlier. A locator cannot do that, because it finds its button anew."""
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 from typing import NamedTuple

@@ -4,8 +4,6 @@ To check a browser: call `furnish` on an in-memory node, log in as a key of its 
 clock, and evaluate `SCRIPT` with each of that person's screens.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,17 +1,13 @@
 """Helpers for tests of a user's personal screens. Alice is logged in to an in-memory node with a frozen clock."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
 from tests.browser.assertions import expect
 from tests.browser.pages import goto_as, log_in
-
-if TYPE_CHECKING:
-    from tests.browser.conftest import OpenPage
+lazy from tests.browser.conftest import OpenPage
 
 # The node's clock is frozen at 15:00 Moscow time on SUNDAY.
 SUNDAY, MONDAY, TUESDAY = (

@@ -1,7 +1,5 @@
 """Shared helpers for browser tests: locales, viewports, login, and accessibility checks with axe-core."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

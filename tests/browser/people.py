@@ -1,7 +1,5 @@
 """Users who act through the HTTP API while a browser test observes the page."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any
 

@@ -5,8 +5,6 @@ Here a blank tab keeps each context's renderer alive. A test gets a tab of its o
 afterwards. `test_profiles.py` checks that.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -6,8 +6,6 @@ dark, on desktop and phone, in Russian and English. The WebP files go to docs/pi
 README's animation.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import io

@@ -1,7 +1,5 @@
 """Browser tests of the dialogs and notices that decide who keeps access, or sees a colleague."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.limits import BURST_MS
 from tests.api.identity_provider import Visitor, identity_provider

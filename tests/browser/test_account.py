@@ -1,7 +1,5 @@
 """Browser tests of the account screen: password, sessions, data export, appearance and account deletion."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

@@ -3,8 +3,6 @@
 All tests share one cluster, but each uses its own space. The first test creates its space through the page, the others through the API.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import datetime, timedelta, timezone
 from typing import Any

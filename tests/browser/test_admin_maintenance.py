@@ -1,7 +1,5 @@
 """Browser tests of administration tasks on an in-memory node, where tests control the clock and can create dead letters."""
 
-from __future__ import annotations
-
 from playwright.async_api import Page
 
 from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter

@@ -1,7 +1,5 @@
 """Browser tests that the administration's questions, previews and reports say what really happens."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Page
 

@@ -1,7 +1,5 @@
 """Browser tests of what the page does once for all screens: the date, ended sessions, overload, times, order and search."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Browser test of `/docs`: its first calls work as they are shown, and its index leads to all others."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

@@ -1,7 +1,5 @@
 """Browser tests of fixed desks: staff create and end an assignment, and its holder releases single days."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import PASSWORD, Node

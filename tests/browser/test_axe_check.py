@@ -1,7 +1,5 @@
 """Tests of the `assert_accessible` helper."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.browser.conftest import OpenPage

@@ -1,7 +1,5 @@
 """Browser tests of a cluster that nginx serves under a path, with the shipped configuration. Other paths get 404."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import re

@@ -1,7 +1,5 @@
 """Browser tests of the notification bell: each of the user's events appears live and once, even across a node failover."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from deskraft.statemachine.limits import BURST_MS

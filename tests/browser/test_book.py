@@ -1,7 +1,5 @@
 """Browser tests of booking by mouse, keyboard and touch, including races with other users, a node crash and a reload."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import datetime, timedelta
 from typing import Any

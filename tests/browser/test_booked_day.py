@@ -3,8 +3,6 @@
 The node's clock is frozen at 15:00 on Sunday, Moscow time, until a test advances it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Browser tests of booking shortcuts: day parts, favourite seats, series moves, days off, seat switching and deputies."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

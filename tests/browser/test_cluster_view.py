@@ -1,7 +1,5 @@
 """Browser tests of the cluster screen: the public view, a node failure, and administrator actions."""
 
-from __future__ import annotations
-
 import re
 from itertools import count
 

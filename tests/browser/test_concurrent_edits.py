@@ -1,7 +1,5 @@
 """A form that was opened before a colleague's change saves only its own edits."""
 
-from __future__ import annotations
-
 from tests.api.support.accounts import id_of
 from tests.api.support.paths import HQ
 from tests.api.support.responses import expect_ok

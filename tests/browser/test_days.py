@@ -4,8 +4,6 @@ The grid must show every slot of the day, in order, with a unique name, in the s
 have no effect.
 """
 
-from __future__ import annotations
-
 import pytest_asyncio
 from playwright.async_api import Page
 

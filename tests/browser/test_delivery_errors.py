@@ -1,7 +1,5 @@
 """The administration shows a failed delivery and its cause at once."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.delivery.sinks.model import HoldBack, MoveToDeadLetter
 from tests.api.support.delivery import last_event_position, open_mail_sink, settle_sink

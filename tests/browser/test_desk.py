@@ -1,7 +1,5 @@
 """Browser tests of the front desk screen for staff: by mouse, touch and keyboard, in both languages."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Browser tests of a day at the front desk: it reads at a glance, and stays true while time passes."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """Browser tests of the front desk's grid: which events it reads the day again for, and how its bars look."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 

@@ -1,7 +1,5 @@
 """Browser tests of selling hours: staff sell and stop a plan, and the member always reads what is left."""
 
-from __future__ import annotations
-
 from tests.api.support.accounts import id_of
 from tests.api.support.paths import HQ
 from tests.api.support.responses import expect_ok

@@ -1,7 +1,5 @@
 """Browser tests of the front desk's New booking in a space that stays open through midnight."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.support.paths import BOOKINGS

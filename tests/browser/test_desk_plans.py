@@ -1,7 +1,5 @@
 """Browser tests in which staff and deputies manage a user's series and waitlist entries, and staff approve a whole series."""
 
-from __future__ import annotations
-
 from tests.api.conftest import Node
 from tests.api.support.spaces import require_approval
 from tests.browser.assertions import expect

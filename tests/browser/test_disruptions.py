@@ -1,7 +1,5 @@
 """Browser tests that closures and outages show whom they reach, and that the seat forms keep a colleague's changes."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Page
 

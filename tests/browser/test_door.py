@@ -1,7 +1,5 @@
 """Browser tests of the page behind a seat's QR code, the wall-mounted kiosk screen, and how staff set up both."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Browser test of the "This was not me" link, by which the recipient of an unrequested confirmation email opts out."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.delivery.mail.address_confirmation import RefusalLinks

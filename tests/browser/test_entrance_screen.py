@@ -1,7 +1,5 @@
 """The entrance screen of a whole space, which hangs on a wall where it cannot be scrolled."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Page
 

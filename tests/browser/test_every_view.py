@@ -3,8 +3,6 @@
 The list of views is read from the JavaScript sources, so new views are covered automatically.
 """
 
-from __future__ import annotations
-
 import pytest
 import pytest_asyncio
 from playwright.async_api import Page

@@ -1,7 +1,5 @@
 """Browser tests of two-factor authentication, using Chromium's virtual authenticator for passkeys."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Page
 

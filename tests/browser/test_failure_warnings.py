@@ -1,7 +1,5 @@
 """The notices about lasting failures of background work, on the administration's page and the cluster screen."""
 
-from __future__ import annotations
-
 from deskraft.api.app import SERVICES
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.wire.failures import BACKUP_PAGE

@@ -1,7 +1,5 @@
 """Browser tests of the demo's first screens, of first-load performance, and of pages that stay open during a cluster upgrade."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import json

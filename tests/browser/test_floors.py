@@ -1,7 +1,5 @@
 """Browser test of floor plans with several floors and zones."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import Node

@@ -1,7 +1,5 @@
 """Browser tests of toasts, unsaved-change warnings, the administration menu, and error reporting in forms."""
 
-from __future__ import annotations
-
 import re
 
 from playwright.async_api import Page, Route

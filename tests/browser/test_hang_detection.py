@@ -3,8 +3,6 @@
 Three small servers stand in for the nodes. Timeouts are switched off, so only a detected hang moves a request.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack

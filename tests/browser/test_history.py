@@ -1,7 +1,5 @@
 """Browser tests of the booking history: filters, pagination, change details, receipts, CSV export and calendar links."""
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import io

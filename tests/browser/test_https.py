@@ -1,7 +1,5 @@
 """Browser test of HTTPS served by the nodes themselves: the secure session cookie and failover."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from deskraft.node.config.authority import Authority

@@ -1,7 +1,5 @@
 """Browser tests of invitations, API tokens and password reset."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import Node, expect_problem

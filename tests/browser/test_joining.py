@@ -1,7 +1,5 @@
 """Browser tests of joining: the first topics of emails, and invitations to people who have an account."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Page
 

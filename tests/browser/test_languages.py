@@ -1,7 +1,5 @@
 """Browser test of additional languages, which are JSON locale files fetched on demand."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Walks every screen on phones, a tablet and a laptop, in Russian and English, with long and similar names."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Browser tests of a leaver: the last day, the hand-over, and the desks that a blocked account holds."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD

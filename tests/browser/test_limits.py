@@ -1,7 +1,5 @@
 """Browser tests of a person's limits, and of Month's end in a new coworking."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.support.accounts import id_of

@@ -1,7 +1,5 @@
 """The booking screen's action bar beside the plan, in the window of a laptop at 125 %."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Browser tests of the "My bookings" screen: cancel, move, undo, series, waitlist, check-in and live updates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

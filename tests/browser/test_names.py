@@ -1,7 +1,5 @@
 """Browser tests of display names in staff invitations and the front desk's search, and of logging in on a shared computer."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import PASSWORD, Node

@@ -1,7 +1,5 @@
 """Browser tests of a booking that holds two places, and of one that ends a wait in another space."""
 
-from __future__ import annotations
-
 from tests.browser.assertions import expect
 from tests.browser.booking import bar
 from tests.browser.owners import MONDAY, booked, own_screen

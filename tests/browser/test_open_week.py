@@ -1,7 +1,5 @@
 """Browser test of how often an open week is read again while other people book."""
 
-from __future__ import annotations
-
 import time
 
 from tests.api.conftest import Node

@@ -1,7 +1,5 @@
 """Browser test of failover between nodes on different hosts, which do not share the session cookie."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from datetime import UTC, datetime, timedelta

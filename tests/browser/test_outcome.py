@@ -1,7 +1,5 @@
 """Browser tests of booking requests whose answer is late or lost while the user leaves, reloads or logs out."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 

@@ -1,7 +1,5 @@
 """Browser tests of own-month plans: a subscriber books beyond the renewal, and staff read that before changing the plan."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.support.accounts import id_of

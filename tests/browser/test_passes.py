@@ -1,7 +1,5 @@
 """Browser tests of prepaid passes: staff grant and correct them, and members see the cost, balance and ledger."""
 
-from __future__ import annotations
-
 import re
 
 from tests.api.conftest import Node

@@ -1,7 +1,5 @@
 """Browser tests of a paused address: the request for a new code, the bell, and invitations that skip people."""
 
-from __future__ import annotations
-
 from tests.api.conftest import PASSWORD
 from tests.api.support.accounts import create_admin_alice
 from tests.api.support.delivery import open_mail_sink

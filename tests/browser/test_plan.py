@@ -1,7 +1,5 @@
 """Browser tests of the floor plan editor and of the plan as members see it."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 
 import pytest

@@ -1,7 +1,5 @@
 """A press acts on what was shown: repeated taps and keys, the focus, late answers, and codes that are shown once."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Locator, Page
 

@@ -1,7 +1,5 @@
 """Browser tests of enabling and disabling Web Push. `PushManager` is stubbed, because it would contact the browser vendor's push service."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Browser tests of the booking screen with 40 to 1000 desks: initial layout and the DOM cost of live updates."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import Node

@@ -2,8 +2,6 @@
 itself.
 """
 
-from __future__ import annotations
-
 from tests.api.support.paths import USERS
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, called

@@ -1,7 +1,5 @@
 """Browser tests of responsive and accessible layout: phones, large spaces, forced colours and 400 % zoom."""
 
-from __future__ import annotations
-
 from tests.api.conftest import PASSWORD, Node
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, start_chip, tile

@@ -1,7 +1,5 @@
 """Browser tests of how the page's API client reports a write that took several attempts."""
 
-from __future__ import annotations
-
 from playwright.async_api import Route
 
 from tests.api.conftest import Node

@@ -1,7 +1,5 @@
 """Browser tests of custom seat properties: defining them, filtering by them, and adding notes to a booking."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Page
 

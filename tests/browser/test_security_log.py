@@ -1,7 +1,5 @@
 """Browser tests of the security log, proof of work at registration, and account deletion by an administrator."""
 
-from __future__ import annotations
-
 import asyncio
 
 from playwright.async_api import Page

@@ -1,7 +1,5 @@
 """Browser tests of service accounts, signing key rotation and ending all sessions."""
 
-from __future__ import annotations
-
 from tests.api.conftest import Node
 from tests.api.support.accounts import create_admin_alice, scoped_token
 from tests.api.support.paths import ME

@@ -1,7 +1,5 @@
 """Browser tests of the service worker: the cached page opens offline or with its node down, and does not block updates or API requests."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

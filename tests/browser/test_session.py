@@ -1,7 +1,5 @@
 """Browser tests of sessions: the session cookie, sharing between tabs, ways a session ends, and node failures."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Browser tests of single sign-on. The identity provider is a different site, so cross-site cookie rules apply."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A member's screens say what the cluster has stored, also after something has happened behind their back."""
 
-from __future__ import annotations
-
 from tests.api.support.accounts import id_of
 from tests.api.support.rooms import VERA, RoomOffice
 from tests.browser.assertions import expect

@@ -1,7 +1,5 @@
 """Browser tests of table import (column mapping, ambiguities, progress) and export."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import re

@@ -1,7 +1,5 @@
 """Browser test of the demo's guided tour and its sample member."""
 
-from __future__ import annotations
-
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
 from tests.api.support.accounts import add_sample_customer, add_sample_member

@@ -5,8 +5,6 @@ After an intended change, regenerate the snapshots and review the diff:
 `DESKRAFT_PIN_TREES=1 .venv/bin/python -m pytest -m nightly tests/browser/test_trees.py`
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

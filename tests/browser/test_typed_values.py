@@ -1,7 +1,5 @@
 """Browser tests that type dates and numbers key by key, because `fill` sets a whole value at once and hides faults."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Locator, Page
 

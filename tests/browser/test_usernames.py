@@ -1,7 +1,5 @@
 """Browser tests of usernames that are email addresses, and of usernames and names that the API refuses."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.async_api import Locator, Page
 

@@ -1,7 +1,5 @@
 """Browser tests of a slow or broken line: old data never looks current, and a wait is always shown."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.browser.assertions import expect

@@ -3,8 +3,6 @@
 The node's clock stands at 15:00 on Sunday, 22 November. Alice's usual desk is A2, from 09:00 to 18:00.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Browser test of "who is in": users who opted in are shown by name on the floor plan and in the lists."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -4,8 +4,6 @@ The coworking space has a floor plan, bookings, a waitlist entry, a closed day a
 except that its dates start tomorrow.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Tests of how a chaos run measures the service that ordinary clients get during abuse, using only their recorded calls."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Tests of the checker for races between reclaiming a fixed desk and booking it."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import date
 from unittest.mock import AsyncMock

@@ -1,7 +1,5 @@
 """Tests that the checker of event feeds and webhook deliveries accepts correct histories and detects faulty ones."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from pathlib import Path

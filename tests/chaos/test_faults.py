@@ -3,8 +3,6 @@
 A test is skipped, with the reason, if this machine does not support its fault.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

@@ -1,7 +1,5 @@
 """The verdict is checked on real processes, by killing the nodes that may fail. `tests/simulation/test_verdict.py` has more cases."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -3,8 +3,6 @@
 Each test runs in a subprocess, because a process that enters its own namespace cannot leave it again.
 """
 
-from __future__ import annotations
-
 import select
 import socket
 import subprocess

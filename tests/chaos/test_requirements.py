@@ -3,8 +3,6 @@
 The limits are tested on constructed records. On real nodes, the gate only expects results that no slow machine can change.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import math

@@ -1,7 +1,5 @@
 """End-to-end runs of `./scripts/chaos`: a mild run that tests the tool itself, and harsher runs in the nightly suite."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

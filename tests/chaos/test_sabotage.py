@@ -1,7 +1,5 @@
 """Chaos runs against nodes with planted defects. Each defect must cause the violation that is expected for it."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import sys

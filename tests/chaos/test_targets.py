@@ -1,7 +1,5 @@
 """Tests of how `./scripts/chaos --targets` summarises its latency samples."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from scripts.tools.chaos.targets import spread_ms, table

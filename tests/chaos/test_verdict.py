@@ -1,7 +1,5 @@
 """Tests that a chaos run's verdict judges every run, names what it could not judge, and tells lost data from slow answers."""
 
-from __future__ import annotations
-
 import random
 from types import SimpleNamespace
 from unittest.mock import AsyncMock

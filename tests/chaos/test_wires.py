@@ -1,7 +1,5 @@
 """Tests that a proxied link has the configured bandwidth and delay, and of when the fault `reconnect` ends."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

@@ -4,8 +4,6 @@ A checker that accepts everything would make the simulation worthless. So every 
 and random histories are checked a second time by trying all orders.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 import random

@@ -1,7 +1,5 @@
 """Tests of the session guarantees for clients that switch nodes. Each guarantee has a violating and a nearly violating history."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

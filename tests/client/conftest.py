@@ -1,7 +1,5 @@
 """Shared fixtures for the client's tests."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Iterator

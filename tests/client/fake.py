@@ -1,7 +1,5 @@
 """A fake HTTP node for client tests. It returns scripted responses and records the requests it receives."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Tests of the asynchronous client against fake nodes: failover, idempotency keys, read-your-writes and token refresh."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

@@ -1,7 +1,5 @@
 """Tests of `deskraft assignment` against a fake node."""
 
-from __future__ import annotations
-
 from tests.client.fake import BOOKING, FakeNode, ok, problem
 from tests.client.support.samples import ANN, SPACE, USERS
 from tests.client.support.shell import Shell

@@ -1,7 +1,5 @@
 """Tests of the requests, output and exit codes of `deskraft cluster backup | receipt | verify` and `deskraft taken | report | calendar`."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

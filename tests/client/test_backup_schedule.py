@@ -1,7 +1,5 @@
 """What `deskraft cluster backups` stores, and how it and `cluster status` show lasting failures."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of `deskraft cluster certs`: nodes must accept the certificates it generates and the settings it prints."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

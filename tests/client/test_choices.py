@@ -1,7 +1,5 @@
 """CLI tests, against a fake node, of booking shortcuts, favourites, deputies, colleagues and visibility."""
 
-from __future__ import annotations
-
 import json
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, no_content, ok, problem

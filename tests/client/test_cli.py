@@ -1,7 +1,5 @@
 """Tests of the CLI's output, exit codes and session file, against a fake node."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import os
@@ -16,11 +14,13 @@ from itertools import pairwise
 from pathlib import Path
 
 import click
+import msgspec
 import pytest
 from click.testing import CliRunner
 
 from deskraft.client.cli.main import EVERYDAY, SECTIONS
-from deskraft.client.cli.render import span
+from deskraft.client.cli.render import NodeView, span, warnings
+from deskraft.client.models import Cluster
 from deskraft.console import main
 from scripts.tools.ports import free_port
 from tests.client.fake import BOOKING, FakeNode, cluster, free_url, no_content, ok, problem
@@ -174,11 +174,6 @@ def test_cluster_status_queries_every_node(shell: Shell, node: FakeNode) -> None
 
 
 def test_status_warns_of_two_leaders_and_differing_digests() -> None:
-    import msgspec
-
-    from deskraft.client.cli.render import NodeView, warnings
-    from deskraft.client.models import Cluster
-
     views = [
         NodeView(
             f"http://x:{i}", msgspec.convert(cluster(f"n{i}", [], f"n{i}", digest=f"{i}"), Cluster), None

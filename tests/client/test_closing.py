@@ -1,7 +1,5 @@
 """Closing a client ends its calls and closes its HTTP sessions, and a fork leaves no call hanging."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import subprocess

@@ -1,7 +1,5 @@
 """Tests of the `deskraft cluster` commands that change the cluster: requests, output, waiting and exit codes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from types import SimpleNamespace

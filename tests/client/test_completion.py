@@ -1,7 +1,5 @@
 """Tests of shell completion: the candidates offered, and fast, silent failure."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The client blames no node for its own deadline, or for a wait for its own connections."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """Tests of comparing members' state digests: agreement, divergence, unreachable members, and finding the first differing index."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.client._async_client import Client

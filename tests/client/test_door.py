@@ -1,7 +1,5 @@
 """Tests of the requests and output of `deskraft space now | qr | kiosk`, against a fake node."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from aiohttp import web

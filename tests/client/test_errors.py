@@ -1,7 +1,5 @@
 """The client's exceptions say truly whether a write may have been applied, and can cross processes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import pickle

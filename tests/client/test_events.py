@@ -1,7 +1,5 @@
 """Tests of the event stream: the server-sent events parser against the standard, and the client against failing nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import collections
 import itertools

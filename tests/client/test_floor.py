@@ -1,7 +1,5 @@
 """Tests of the CLI's floor plan: seat layout, slot selection, and state symbols that work without colour."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 

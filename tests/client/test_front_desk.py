@@ -1,7 +1,5 @@
 """Tests of the CLI commands for front desk staff, against a fake node."""
 
-from __future__ import annotations
-
 import json
 
 from aiohttp import web

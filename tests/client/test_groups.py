@@ -1,7 +1,5 @@
 """Tests of the requests and output of `deskraft group`, `deskraft space zone` and the commands that set limits."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

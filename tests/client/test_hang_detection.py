@@ -3,8 +3,6 @@
 An attempt may last as long as the whole call here, so a call can reach a second node only if the hang was detected.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

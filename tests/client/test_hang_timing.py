@@ -1,7 +1,5 @@
 """How soon, and with how many probes, the client leaves a hung node of five. The times are virtual."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator

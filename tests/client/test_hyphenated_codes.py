@@ -1,7 +1,5 @@
 """Generated codes are in base64url, so one in 64 starts with a hyphen. No command takes it for an option."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.client.fake import ME, ok

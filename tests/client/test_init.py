@@ -1,7 +1,5 @@
 """Tests that `deskraft init --host` writes files that nodes accept, and never overwrites existing files."""
 
-from __future__ import annotations
-
 import shlex
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the requests and output of `deskraft mail-text` and of adding chat webhooks."""
 
-from __future__ import annotations
-
 from tests.client.fake import FakeNode, no_content, ok
 from tests.client.support.samples import HOOK, HOOK_SECRET, HOOKS
 from tests.client.support.shell import Shell

@@ -1,7 +1,5 @@
 """Tests that `deskraft node --check` rejects the same configurations as a real start."""
 
-from __future__ import annotations
-
 import gc
 import socket
 from pathlib import Path

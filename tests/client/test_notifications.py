@@ -1,7 +1,5 @@
 """Tests of the requests and output of `deskraft notifications`."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of `deskraft book` for a seat that the same person already has."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """CLI tests, against a fake node, of baskets, moves, booking history, series, the waitlist and check-in."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

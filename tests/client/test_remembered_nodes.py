@@ -1,7 +1,5 @@
 """The command line falls back on the nodes that it remembers, and sends them a token only when they are what they were."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 

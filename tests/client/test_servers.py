@@ -1,7 +1,5 @@
 """Tests of the client's server list: parsing, node selection, and verification of discovered members."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of the requests, output and exit codes of `deskraft sink`, and of `Client.sinks`."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

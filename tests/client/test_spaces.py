@@ -1,7 +1,5 @@
 """Tests of the requests and output of `deskraft space`, including changes that affect existing bookings."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What `deskraft cluster status` and `members` tell people and scripts."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

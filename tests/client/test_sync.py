@@ -1,7 +1,5 @@
 """Tests of the blocking client, used from one thread and from several."""
 
-from __future__ import annotations
-
 import inspect
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime

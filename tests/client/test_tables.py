@@ -1,7 +1,5 @@
 """Tests of `deskraft import`, `deskraft export` and `deskraft space holidays`."""
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

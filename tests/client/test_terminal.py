@@ -1,7 +1,5 @@
 """Tests that markup, escape sequences and bidirectional overrides in user-supplied text cannot affect the terminal."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

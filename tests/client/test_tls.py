@@ -1,7 +1,5 @@
 """Tests that a client configured with HTTPS never sends plaintext, whatever addresses the members advertise."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

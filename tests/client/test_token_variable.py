@@ -1,7 +1,5 @@
 """Tests that the refusal of a `DESKRAFT_TOKEN` names the variable, because a log-in would not replace it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.client.fake import problem

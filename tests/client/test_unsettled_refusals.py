@@ -1,7 +1,5 @@
 """Tests that the client calls a refusal final only if it also rules out the earlier attempts of the write."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime

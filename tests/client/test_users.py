@@ -1,7 +1,5 @@
 """Tests of the requests, output and exit codes of `deskraft password | sessions | export | erase | user | audit`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the verdict on the first line of `deskraft cluster status`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """Tests of the requests, output and exit codes of `deskraft webhook`."""
 
-from __future__ import annotations
-
 import json
 
 from tests.client.fake import FakeNode, no_content, ok, problem

@@ -1,7 +1,5 @@
 """On a drive that keeps no file permissions, a secret is refused, and the message gives a remedy that works."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shlex

@@ -8,8 +8,6 @@ seeds of the defect's budget are tried next. If none exposes the defect, the tes
 `python -m scripts.tools.planted_defects.search` updates the pinned seeds, which keeps these tests fast.
 """
 
-from __future__ import annotations
-
 import importlib
 import re
 from concurrent.futures import ThreadPoolExecutor

@@ -4,8 +4,6 @@ Example values that differ for every reader are replaced: ports, addresses of ot
 else is typed verbatim.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import re

@@ -1,7 +1,5 @@
 """A pseudo-terminal that types lines into an interactive bash and answers prompts, as a user would."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

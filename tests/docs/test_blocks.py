@@ -4,8 +4,6 @@ A block that cannot be run here gives the reason in a comment directly above it:
 samples, generated pages and the webhook receivers of events.md are skipped, because other tests check them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Checks that every limit is declared as shared between accounts or not, and that every per-account quota has a test."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

@@ -4,8 +4,6 @@ Outdated documentation is worse than none, so everything that can be compared au
 `scripts/make_api_samples.py --check`, which compares docs/reference/samples.md with a running cluster.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

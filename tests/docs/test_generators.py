@@ -3,8 +3,6 @@
 These tests run nightly, because they install the generators first.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The manual's steps lose nothing when they are typed twice, or when one of their commands fails."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Checks, without contacting a package index, that the versions pinned in `scripts/requirements` satisfy pyproject.toml."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Checks the runbook statically. Each release also executes it on disposable hosts, in the operator's drill."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 

@@ -1,7 +1,5 @@
 """Checks of the product's source: references in docstrings and comments resolve, and imports form no cycle."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from graphlib import TopologicalSorter

@@ -1,7 +1,5 @@
 """Real nodes on IPv6, and under host names whose addresses change."""
 
-from __future__ import annotations
-
 import os
 import socket
 from pathlib import Path

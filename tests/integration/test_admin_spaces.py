@@ -3,8 +3,6 @@
 Nodes are killed during the tests, and must have the same state after they restart.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import AsyncIterator

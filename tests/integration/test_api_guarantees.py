@@ -4,8 +4,6 @@ The tests use plain HTTP (`scripts.tools.cluster.raw`), because the client libra
 responses. Each test prints its seed; set DESKRAFT_TEST_SEED to repeat a run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

@@ -1,7 +1,5 @@
 """Tests of the archive on real processes: archiving, kill -9, disk replacement, corruption, restore, recovery and erasure."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import shutil

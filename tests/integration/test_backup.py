@@ -1,7 +1,5 @@
 """Tests of backup, restore and verification on real nodes. A restored cluster has all data and rejects the old cluster's nodes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

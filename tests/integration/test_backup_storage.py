@@ -1,7 +1,5 @@
 """Tests of scheduled backups on real nodes, from `bootstrap.backup` to a restore drill, with a folder and a real S3 server."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from dataclasses import replace

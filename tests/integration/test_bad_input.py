@@ -4,8 +4,6 @@ One cluster serves all cases. The Berlin space is open around the clock, so that
 saving time are within its opening hours.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import hashlib

@@ -1,7 +1,5 @@
 """Tests of calendar feeds on real nodes: every node serves a feed, it survives a full restart, and revoking it affects all nodes."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any

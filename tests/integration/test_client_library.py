@@ -1,7 +1,5 @@
 """Tests of the client library against real nodes: node discovery, and killed, paused and high-latency nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -4,8 +4,6 @@ These are short runs of `conformance.py`; `scripts/conformance` does the long ru
 request that reproduces it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from pathlib import Path

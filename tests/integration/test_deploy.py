@@ -1,7 +1,5 @@
 """Tests of the files in `deploy`, using real nodes and the programs that read those files (Prometheus and systemd)."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

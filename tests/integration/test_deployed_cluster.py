@@ -3,8 +3,6 @@
 Each host is a network namespace. The test runs in a subprocess, because a process cannot leave its own namespace again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

@@ -1,7 +1,5 @@
 """A diverged node stays out until it is replaced, and the runbook's commands resolve a tie."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

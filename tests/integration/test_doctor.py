@@ -1,7 +1,5 @@
 """Tests on real nodes that `cluster doctor` reports faults, and that the support bundle contains no secrets."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

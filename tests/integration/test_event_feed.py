@@ -1,7 +1,5 @@
 """Tests that the event feed survives leader kills, is identical on all nodes after snapshots, and does not delay shutdown."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Tests of two-factor authentication on three real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import time

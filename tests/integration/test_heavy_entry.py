@@ -1,7 +1,5 @@
 """Tests that the current release starts on an earlier release's data that holds a committed, expensive `cancel-days` entry."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime, timedelta
 

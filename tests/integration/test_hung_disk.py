@@ -1,7 +1,5 @@
 """Tests that a node's process still exits when its disk writes and syncs hang forever (injected with `strace --inject`)."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

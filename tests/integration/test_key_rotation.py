@@ -1,7 +1,5 @@
 """Tests through the CLI that keys and service accounts survive secret rotation, failover, and a restore under a new secret."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -4,8 +4,6 @@ The tests also cover how a restarted node uses its journal, its own snapshots an
 seed; set DESKRAFT_TEST_SEED to repeat a run, apart from process timing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import re

@@ -1,7 +1,5 @@
 """Tests of email notifications from a real cluster through a real SMTP server with STARTTLS and login, including a leader kill."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

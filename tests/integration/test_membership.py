@@ -3,8 +3,6 @@
 Each test prints its seed; set DESKRAFT_TEST_SEED to repeat a run, apart from process timing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

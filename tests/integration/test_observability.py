@@ -1,7 +1,5 @@
 """Tests of real nodes' JSON logs, request ids, runtime log levels, histograms, traces, connection limits and signal handling."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -4,8 +4,6 @@ A node with damaged data or wrong settings prints one line to standard error and
 other nodes keep serving.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import pickle

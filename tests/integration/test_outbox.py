@@ -1,7 +1,5 @@
 """Tests that a webhook receiver gets every committed booking, and no other, while leaders are killed under load."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

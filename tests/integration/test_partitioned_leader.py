@@ -4,8 +4,6 @@ SIGSTOP cannot reproduce this case: a resumed leader finds the missed messages i
 So the nodes are connected through a network that the test can partition.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

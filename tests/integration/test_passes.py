@@ -1,7 +1,5 @@
 """Tests of prepaid passes on real nodes: a race for the last pass, and a leader kill during grants, bookings and renewals."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tests on real processes that account changes made on one node apply at once on all nodes and survive a leader kill."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of baskets, moves, series and the waitlist on three real nodes, with steps spread over the nodes and with races."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path

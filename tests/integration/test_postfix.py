@@ -1,7 +1,5 @@
 """Tests of email delivery to a real Postfix, which reports most refusals only at `RCPT`."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests SIGTERM for a node that starts as process 1 of a container, for which the kernel discards an unhandled signal."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the client library on real processes: no call fails while nodes restart, die or pause."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

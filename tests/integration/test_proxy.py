@@ -1,7 +1,5 @@
 """Tests of the configurations in `deploy/proxy`, each with its real proxy server in front of real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import ssl

@@ -1,7 +1,5 @@
 """Tests of the proxies' last resort. The nodes are stand-ins whose TLS handshakes can be slow."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import threading

@@ -7,8 +7,6 @@ DESKRAFT_TEST_SEED repeats the order in which requests are sent, apart from proc
 reports of the same races in other systems.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Tests recovery after two of three nodes lose their disks: the survivor seeds a new cluster, which rejects the old nodes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from datetime import UTC, datetime, timedelta

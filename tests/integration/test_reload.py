@@ -1,7 +1,5 @@
 """Tests that running nodes reload changed configuration and secret files, on SIGHUP or on request from the client library."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

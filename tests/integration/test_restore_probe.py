@@ -1,7 +1,5 @@
 """Tests of the probe by which `cluster restore` finds running nodes."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 

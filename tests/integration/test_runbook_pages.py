@@ -3,8 +3,6 @@
 Each host is a folder without a node. The operator's drill types the same pages on real hosts.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Tests that the security log is delivered to a real rsyslogd, a real nats-server and a webhook."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests that when a planted exception stops every node, the recovery command in their last log message restores the cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Tests of single sign-on on three real nodes, against third-party OpenID Connect providers."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Tests that a node serves and stops while its log reader, its mail server or its name server is silent."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Tests on real nodes of enabling TLS under load, renewing certificates, and rejecting peers without a certificate."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from itertools import cycle

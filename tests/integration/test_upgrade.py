@@ -1,7 +1,5 @@
 """A short run of `./scripts/upgrade-drill`: nodes of the last release and of the working tree share one cluster under load."""
 
-from __future__ import annotations
-
 import gc
 from pathlib import Path
 

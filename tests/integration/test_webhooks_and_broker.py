@@ -4,8 +4,6 @@ At the end, the deliveries are compared with the event feed. The webhooks must h
 signatures that the reference library accepts, and the broker must hold each event once.
 """
 
-from __future__ import annotations
-
 import contextlib
 import signal
 from datetime import UTC, datetime, timedelta

@@ -6,8 +6,6 @@ n1 and n2 have. The nodes also have three different system time zones, which mus
 The data of n2 is the newest, so all nodes use it.
 """
 
-from __future__ import annotations
-
 import importlib.resources
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Fixtures that give a test of the node a cluster, a disk or a clock."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import AsyncIterator, Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """An operator's request that outlasts its first attempt is neither refused nor carried out twice."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the archive's segment files and their index, both intact and damaged."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """A flipped bit in the archive's index never fails startup or changes a search result."""
 
-from __future__ import annotations
-
 import logging
 import random
 import sqlite3

@@ -1,7 +1,5 @@
 """Tests of `ArchiveKeeper` with a full or failing disk, damaged segment files and interrupted transfers."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from types import SimpleNamespace

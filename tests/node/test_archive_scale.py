@@ -1,7 +1,5 @@
 """Tests of the optimisations for large archives: columnar report data and rate-limited transfers."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sqlite3

@@ -1,7 +1,5 @@
 """Tests of a node's detection of archive damage, and of fair archive access for concurrent callers."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import sqlite3

@@ -1,7 +1,5 @@
 """Tests of follower catch-up: the follower's acknowledgements pace log replication, however large the backlog is."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node import snapshot_transfer

@@ -1,7 +1,5 @@
 """Tests of the cluster clock: how far wrong wall clocks can move log time, and the effect of delayed heartbeats."""
 
-from __future__ import annotations
-
 from itertools import product
 from statistics import median_low
 

@@ -1,7 +1,5 @@
 """Tests of public CloudEvents: every event type has a public form, omits secrets and is visible only to authorised users."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, get_args
 

@@ -1,7 +1,5 @@
 """Tests of the garbage collector policy. They count the objects that a collection traverses, which determines its duration."""
 
-from __future__ import annotations
-
 import gc
 import math
 import random

@@ -4,8 +4,6 @@ count no work.
 A stub that consumes simulated CPU time replaces the state machine's rules. A command's `reason` field gives its cost in milliseconds.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import count
 

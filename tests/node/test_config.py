@@ -1,7 +1,5 @@
 """Tests of cluster.yml: valid files are parsed exactly, and every error is a single line that names the key."""
 
-from __future__ import annotations
-
 import os
 from ipaddress import ip_network
 from pathlib import Path

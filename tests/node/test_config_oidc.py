@@ -1,7 +1,5 @@
 """Validation errors in `bootstrap.oidc` name the invalid key."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.config.keyring import Keyring

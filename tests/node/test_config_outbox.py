@@ -1,7 +1,5 @@
 """Tests of the `smtp`, `nats` and `outbox` keys of cluster.yml: exact parsing, and single-line errors that name the key."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

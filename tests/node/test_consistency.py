@@ -1,7 +1,5 @@
 """Members compare state checksums to detect a row that changed without a log entry, and the diverged member stops."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

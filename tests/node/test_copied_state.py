@@ -1,7 +1,5 @@
 """A member that has installed a snapshot does not count with its source against a third member."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft import core as core_module

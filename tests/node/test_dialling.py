@@ -1,7 +1,5 @@
 """Tests over real sockets that a peer is found at any address that works, whatever its other addresses and its name do."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import AsyncIterator, Iterator

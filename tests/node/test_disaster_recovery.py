@@ -2,8 +2,6 @@
 cluster is viable.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from contextlib import closing

@@ -4,8 +4,6 @@ Without a power loss, an unsynced write looks like a synced write. `Durability` 
 or directory, with its flags, and tracks which changes have not been synced yet.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Callable, Iterator

@@ -1,11 +1,10 @@
 """Tests of the free disk space reserve, and of which commands still run when no quorum has its reserve."""
 
-from __future__ import annotations
-
 import random
 
 import pytest
 
+from deskraft.node.pipeline import SNAPSHOT_JOURNAL_BYTES
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.disk_reserves import WORD_SECONDS, Reserves
 from deskraft.node.raft.guards import ProtocolError
@@ -13,6 +12,7 @@ from deskraft.node.snapshot_transfer import SnapshotFetcher
 from deskraft.node.storage import disk_space as room_module
 from deskraft.node.storage.disk_space import LAST_SEGMENTS, DiskSpace, Measured
 from deskraft.node.storage.snapshot_files import snapshot_name
+from deskraft.node.storage.wal import SEGMENT_BYTES
 from deskraft.statemachine.booking.bookings.model import CancelBooking
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, envelope, register
 from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
@@ -177,7 +177,4 @@ def test_snapshot_that_does_not_fit_on_disk_is_not_fetched() -> None:
 
 
 def test_reserved_disk_space_fits_journal_growth_until_next_snapshot() -> None:
-    from deskraft.node.pipeline import SNAPSHOT_JOURNAL_BYTES
-    from deskraft.node.storage.wal import SEGMENT_BYTES
-
     assert room_module.JOURNAL_SEGMENTS * SEGMENT_BYTES >= SNAPSHOT_JOURNAL_BYTES

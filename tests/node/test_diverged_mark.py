@@ -1,7 +1,5 @@
 """A node whose state differed from a majority's does not start on that data again."""
 
-from __future__ import annotations
-
 import errno
 import re
 from pathlib import Path

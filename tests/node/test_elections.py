@@ -3,8 +3,6 @@
 Each guard is tested with a scenario that needs it. Where possible, a control case disables the guard to show that the test can fail.
 """
 
-from __future__ import annotations
-
 import io
 import statistics
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Tests that a node refuses to start with a PySyncObj that lacks one of the private names that the engine uses."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 Each command has its own account, so that admission control does not delay it.
 """
 
-from __future__ import annotations
-
 import time
 
 import pytest

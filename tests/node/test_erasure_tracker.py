@@ -1,7 +1,5 @@
 """An erased user's data is also removed from disk. The tests cover whole members on real directories, and individual components."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import AsyncIterator
 from functools import partial

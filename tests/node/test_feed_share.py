@@ -1,7 +1,5 @@
 """An account that floods the event feed is rejected before it evicts other users' events that a lagging webhook has not yet received."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Tests that a command does not take effect after its client saw it refused. They hold messages and break links of stepped cores."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

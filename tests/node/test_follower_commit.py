@@ -3,8 +3,6 @@
 See guard G14 in docs/internals/consensus.md.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft import messages as m

@@ -1,7 +1,5 @@
 """A running member feeds its health checks with its real syncs and reads. `tests/simulation` tests the checks' rules."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

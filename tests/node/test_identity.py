@@ -2,8 +2,6 @@
 verified on every read.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 from pathlib import Path

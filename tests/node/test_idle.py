@@ -1,7 +1,5 @@
 """An idle member ticks rarely, so nothing that a client waits for may depend on its next tick."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

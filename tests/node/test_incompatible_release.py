@@ -1,7 +1,5 @@
 """Tests of a member that restarts with a different release while its peers keep running the old release."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

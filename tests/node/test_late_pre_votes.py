@@ -1,7 +1,5 @@
 """Tests of pre-votes among distant members: which late grants count, and that they never depose a healthy leader."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft import messages as m

@@ -1,7 +1,5 @@
 """Tests of peer connections on uvloop when the process pauses during a handshake, or a connection closes during a send."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -1,7 +1,5 @@
 """Tests of loading a member's data at startup: progress reporting, and cleanup after a failure."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from dataclasses import replace

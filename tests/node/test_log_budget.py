@@ -1,7 +1,5 @@
 """A burst of writes postpones the snapshots that only shorten a restart, by a bounded amount of work."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the buffer between a node's log and its reader, on real pipes."""
 
-from __future__ import annotations
-
 import os
 import time
 from concurrent.futures import ThreadPoolExecutor

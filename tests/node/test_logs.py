@@ -1,7 +1,5 @@
 """Tests of the text and JSON log formats."""
 
-from __future__ import annotations
-
 import json
 import logging
 import time

@@ -1,7 +1,5 @@
 """Tests of what counts as contact: a message that is still arriving does, and a peer that does not hear the leader does not."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from dataclasses import replace
 

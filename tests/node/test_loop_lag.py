@@ -1,7 +1,5 @@
 """Tests of the event loop lag histogram."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

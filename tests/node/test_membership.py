@@ -3,8 +3,6 @@
 Each scenario fails without the rule that its docstring describes; `tests/controls` verifies this by disabling the rules.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft import messages as m

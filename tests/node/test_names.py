@@ -1,7 +1,5 @@
 """Tests that a host name whose look-up hangs delays only the work that needs it."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import ssl

@@ -1,7 +1,5 @@
 """Tests of the members that `cluster restore` and `recover` create, and of starting from the folders that they write."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

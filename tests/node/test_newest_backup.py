@@ -1,7 +1,5 @@
 """`cluster restore --also` takes the newest backup, scheduled or hand-made, and never chooses between clusters."""
 
-from __future__ import annotations
-
 import shlex
 from datetime import UTC, datetime
 from pathlib import Path

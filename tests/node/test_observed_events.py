@@ -1,7 +1,5 @@
 """Tests of `ObservedEvents`, a bounded history of the leader and peer changes that a member has observed."""
 
-from __future__ import annotations
-
 from itertools import count
 
 from deskraft.node.observed_events import OBSERVED_EVENTS_KEPT, ObservedEvents

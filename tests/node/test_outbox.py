@@ -2,8 +2,6 @@
 affects no other destination.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Tests of `OutboxRunner` on an event loop: attempts time out, transport errors are survived, and a deposed leader closes its transports."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

@@ -1,7 +1,5 @@
 """Tests of peer admission over real sockets: the handshake, authenticated admission verdicts and runtime changes to the peer set."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 from collections.abc import AsyncIterator

@@ -3,8 +3,6 @@
 The tests wait for conditions with a timeout. A `Proxy` between two members records, cuts and corrupts their traffic.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gc

@@ -1,7 +1,5 @@
 """Unit tests of `PendingCommands`: when a node sends its clients' commands to the leader, and how the commands fail."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft import proposals

@@ -1,7 +1,5 @@
 """Tests of `Pipeline` on an in-memory disk: when messages are sent, what a snapshot install may discard, and when snapshots are due."""
 
-from __future__ import annotations
-
 import errno
 import gc
 import weakref

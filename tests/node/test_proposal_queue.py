@@ -1,7 +1,5 @@
 """Unit tests of the leader's proposal queue and its cost estimates. Boundary tests use times that are exact in binary floating point."""
 
-from __future__ import annotations
-
 from itertools import count
 from random import Random
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Tests of which messages confirm leadership for a linearizable read: only those of a voter, sent from its registered disk."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

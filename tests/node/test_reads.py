@@ -1,7 +1,5 @@
 """Tests of client reads and commands on a member: no stale read, no duplicate effect, and a result by the deadline."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

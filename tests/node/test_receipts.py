@@ -1,7 +1,5 @@
 """Tests of `DigestHistory`, which returns the state digest at each recent log index, and None for any other index."""
 
-from __future__ import annotations
-
 from deskraft.node.raft.digest_history import DigestHistory
 
 

@@ -1,7 +1,5 @@
 """A deleted file is truncated in steps, but only once its content can no longer be read or reappear."""
 
-from __future__ import annotations
-
 import errno
 import os
 import threading

@@ -1,7 +1,5 @@
 """Tests of `recover --skip`, which reports and skips only those steps of log entries that raise an exception."""
 
-from __future__ import annotations
-
 import time
 from functools import partial
 from unittest.mock import patch

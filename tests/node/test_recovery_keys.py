@@ -1,7 +1,5 @@
 """Tests of recovery keys and backup keys: their text form, typo detection, and one-way derivation of the backup key from the recovery key."""
 
-from __future__ import annotations
-
 import pickle
 from pathlib import Path
 

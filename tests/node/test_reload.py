@@ -1,7 +1,5 @@
 """Tests of config reloading: which settings a running node applies at once, and which need a restart."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -4,8 +4,6 @@ PySyncObj's own rules lose acknowledged writes, so the node adds guards, which `
 Each guard is tested with a scenario that needs it, and a control case disables the guard to show the damage.
 """
 
-from __future__ import annotations
-
 import random
 
 import msgspec

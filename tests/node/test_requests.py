@@ -1,7 +1,5 @@
 """Unit tests of `PendingCommands`: its memory use is bounded by the pending commands, with or without a leader."""
 
-from __future__ import annotations
-
 from deskraft.node.raft.messages import Message, Refused
 from deskraft.node.raft.proposals import MAX_PENDING, PendingCommands
 from tests.node.support.controls import planted, with_and_without_fix

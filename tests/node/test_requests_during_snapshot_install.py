@@ -1,7 +1,5 @@
 """Tests of requests that are pending on a member while it installs a snapshot."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft.proposals import PendingCommands

@@ -1,7 +1,5 @@
 """Tests of running members that return from an outage or get a new address."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

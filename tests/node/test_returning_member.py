@@ -1,7 +1,5 @@
 """Tests that a member that returns after an outage loads only its own snapshot, unless a second one is cheaper than the log."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import pytest

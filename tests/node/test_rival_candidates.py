@@ -1,7 +1,5 @@
 """A candidate yields to a higher-ranked rival in every election, so that the two do not split the votes."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft import messages as m

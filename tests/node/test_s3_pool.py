@@ -1,7 +1,5 @@
 """Tests of uploads to a mock S3 storage that is slow, silent or busy, or that redirects."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """Scheduled actions run exactly once, even across leader changes, and nothing is logged while no action is due."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.raft.core import Core

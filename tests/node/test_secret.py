@@ -1,7 +1,5 @@
 """Tests of the cluster secret file: permission and length checks, rotation with one secret per line, and protection against disclosure."""
 
-from __future__ import annotations
-
 import hmac
 import os
 import pickle

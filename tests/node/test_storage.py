@@ -4,8 +4,6 @@ Operations that replace files are crashed at every system call. Recovery must th
 complete new data.
 """
 
-from __future__ import annotations
-
 import random
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Tests that data older than MAX_LEAP_DAYS opens with the operator's permit, and only with it."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -1,7 +1,5 @@
 """Tests of TLS between members over real sockets: peer authentication, confidentiality, and enabling TLS in a running cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

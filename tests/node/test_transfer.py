@@ -1,7 +1,5 @@
 """Tests of snapshot transfers that are interrupted while the sender keeps writing newer snapshots."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """An uncaught exception in the node's own callback stops the member. Exceptions in protocol handlers or third-party callbacks do not."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

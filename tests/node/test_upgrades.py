@@ -1,7 +1,5 @@
 """Tests of clusters with mixed releases, and of the rules version upgrade after which the older release cannot rejoin."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of offline verification of data directories and backups, and of restoring a backup into a new cluster."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from hashlib import blake2b

@@ -1,7 +1,5 @@
 """Tests of the journal's writer thread: frames become durable in order, and the first disk error stops all writing."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Debian's Firefox, driven through WebDriver BiDi."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import itertools

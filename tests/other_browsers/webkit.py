@@ -1,7 +1,5 @@
 """Debian's WebKitGTK, which shares its engine with Safari, driven through WebDriver on a virtual screen."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import shutil

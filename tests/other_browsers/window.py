@@ -1,7 +1,5 @@
 """What a test can do with a browser window, whatever the engine."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests that Raft scenarios pass on the real core, are deterministic, and fail when the safeguard that they cover is removed."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A server that closes while it accepts a connection leaks no socket into a later test (`tests/accept_race.py`)."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import socket

@@ -1,7 +1,5 @@
 """Tests of the release files and the Kubernetes and Compose manifests. `./scripts/operator-drill` runs the package and image."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Tests of `scripts/bench`, mostly without a cluster: argument parsing, response handling in the load generator, and the audit."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import subprocess

@@ -1,7 +1,5 @@
 """Tests that the performance page matches the stored benchmark results, and that the benchmarks measure what they claim."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

@@ -1,7 +1,5 @@
 """The order, the announcement and the accounting of a chaos run's faults, without a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from dataclasses import replace

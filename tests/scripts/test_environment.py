@@ -1,7 +1,5 @@
 """Tests of `scripts/environment.py`: the output of an installation, and the environment of a script's subprocesses."""
 
-from __future__ import annotations
-
 import json
 import os
 import platform

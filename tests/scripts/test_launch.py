@@ -1,7 +1,5 @@
 """Tests of `deskraft demo`, which `scripts/run` calls: the nodes that it starts, the data that it touches, and how it exits."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

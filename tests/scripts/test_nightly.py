@@ -1,7 +1,5 @@
 """Tests that the paths listed by the nightly run exist, and that it reruns every randomized test with fresh seeds."""
 
-from __future__ import annotations
-
 import ast
 import json
 import re

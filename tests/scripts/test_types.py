@@ -1,7 +1,5 @@
 """Tests that `mypy` checks every Python file outside `tests/`. Strict mode means nothing for a file that mypy never reads."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

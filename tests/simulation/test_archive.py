@@ -1,7 +1,5 @@
 """Tests of the booking archive in simulated clusters in which a node crashes at a chosen failpoint or loses files."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

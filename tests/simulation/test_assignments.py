@@ -1,7 +1,5 @@
 """Tests of fixed desks under faults, and of the checker of their invariants."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.booking.assignments import rules

@@ -1,7 +1,5 @@
 """Snapshots spread a corrupt row in the simulator, and no healthy member stops for it."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.storage import copy_marks

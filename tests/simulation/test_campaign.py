@@ -1,7 +1,5 @@
 """Tests of the simulator's tooling: running and shrinking fault plans, reproducible violation reports, and campaign records."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

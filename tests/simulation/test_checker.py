@@ -1,7 +1,5 @@
 """Tests of the invariant checker on single-node clusters: entries that Raft commits before they are durable, and erased accounts."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.storage.erasure import ErasureTracker

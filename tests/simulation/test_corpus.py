@@ -1,7 +1,5 @@
 """Tests that the fixed simulations of `./scripts/test` violate no invariant and cover every fault kind."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

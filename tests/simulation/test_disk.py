@@ -1,7 +1,5 @@
 """Tests that the simulated disk loses data as real disks do and can crash at every failpoint in the production code."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import random

@@ -1,7 +1,5 @@
 """Checks that the simulator's workloads send every command of the state machine."""
 
-from __future__ import annotations
-
 from typing import cast, get_args
 
 from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment

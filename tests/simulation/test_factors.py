@@ -1,7 +1,5 @@
 """Simulations of users with two-factor authentication."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.factors import checks as factor_checks

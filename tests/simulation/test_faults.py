@@ -1,7 +1,5 @@
 """Tests of silent faults: a powered-off machine sends nothing, and a slow event loop turn sends nothing until it ends."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.storage.disk_watch import PROBE_SECONDS

@@ -1,7 +1,5 @@
 """Tests that the client history checkers detect defects on their own, with all checkers of node internals disabled."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

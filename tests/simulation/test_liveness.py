@@ -1,7 +1,5 @@
 """Tests that a bare majority of distant nodes elects, books and keeps its leader while the other nodes stay broken."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Simulations that end with lost disks: nodes wait, stop or serve, but never bootstrap a new cluster while a peer has data."""
 
-from __future__ import annotations
-
 import pytest
 
 from scripts.tools.simulator.world import Settings, World

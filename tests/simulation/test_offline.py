@@ -1,7 +1,5 @@
 """Tests of the offline tools on directories left by crashed nodes: each directory verifies, and a backup restores a new cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 `scripts.tools.planted_defects.planted_outbox` shows that the outbox checker detects defects.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A leader with a slow disk or a slow line hands over, but only if that helps."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import msgspec

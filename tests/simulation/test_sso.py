@@ -1,7 +1,5 @@
 """Tests of single sign-on and the security log under faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.api.auth.tickets import FLOW_MS, TICKET_MS

@@ -1,7 +1,5 @@
 """Tests that the staff list workload passes addresses on, and that its checker notices a link that outlives its address."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.imports import updates
 from scripts.tools.simulator.workloads import staff_lists
 from scripts.tools.simulator.workloads.single_state import Alone

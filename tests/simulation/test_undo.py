@@ -1,7 +1,5 @@
 """Tests that restoring cancelled bookings, among all other actions, keeps the product's guarantees."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.booking.series import cancelled_dates

@@ -1,7 +1,5 @@
 """Simulations of a cluster with nodes of two releases, combined with all other faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.users.model import AccountStatus

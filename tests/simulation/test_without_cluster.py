@@ -1,7 +1,5 @@
 """Tests of the state machine without a cluster, with minimal chunk sizes and with months of log time passing in one run."""
 
-from __future__ import annotations
-
 import pytest
 
 from scripts.tools.model.snapshot_roundtrip import differences

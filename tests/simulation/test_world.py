@@ -1,7 +1,5 @@
 """Tests that the simulator is deterministic and finds no violation in the production code. `tests/controls` covers planted defects."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Users who keep booking, reading and uploading in a `MonitoredWorld`, with the deadlines of the API."""
 
-from __future__ import annotations
-
 import random
 from itertools import count
 

@@ -8,8 +8,6 @@ Record the logs again when their commands can no longer be decoded, or to cover 
 not hashed, so adding an unused field does not change the hash.
 """
 
-from __future__ import annotations
-
 import lzma
 import sys
 from collections.abc import Iterator

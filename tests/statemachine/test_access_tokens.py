@@ -1,7 +1,5 @@
 """Tests of access tokens: the user they act for, the commands they cannot run, and their revocation and expiry."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.groups.model import PutGroup

@@ -1,7 +1,5 @@
 """Tests of setting an administrator's password with an operator code."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.password_recovery.model import RecoverAdministrator
 from deskraft.statemachine.accounts.users.model import SetBlocked, SetRole
 from scripts.tools.model.builders import World

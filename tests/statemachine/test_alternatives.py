@@ -1,7 +1,5 @@
 """Tests of the alternatives offered for a taken seat: they are nearby, bookable and free."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Tests of applying a log entry: decoding, idempotency keys, deadlines, log time and the digest."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from hypothesis import example, given, settings

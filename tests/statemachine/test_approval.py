@@ -1,7 +1,5 @@
 """Tests of bookings that need staff approval: a request holds its seat until it is approved, declined or expired."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of archiving: which bookings leave the state and when, and how archived bookings still count for the rules."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

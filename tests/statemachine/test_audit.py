@@ -1,7 +1,5 @@
 """Tests of the audit log: the order and numbering of records, and the size limit."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.audit import rules as audit

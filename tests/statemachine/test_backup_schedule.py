@@ -1,7 +1,5 @@
 """Tests of the automatic backup schedule, which administrators set and snapshots preserve."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.cluster.backups.model import BackupSchedule, ScheduleBackups

@@ -1,7 +1,5 @@
 """Tests of baskets, moves, cancellation reasons and booking histories, singly and in random combinations."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Tests of booking, cancelling, and validation against the slot grid."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine import limits

@@ -1,7 +1,5 @@
 """Tests of batched notifications, sent once a few minutes after the first event: colleagues' bookings and open approval requests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

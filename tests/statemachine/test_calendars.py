@@ -1,7 +1,5 @@
 """Tests of calendar feeds: one per user and subject, immediate replacement and removal, snapshots, and account erasure."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff

@@ -1,7 +1,5 @@
 """Tests that a user always has enough passes when a booking is charged. The random commands start under rules version 3, with few passes."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

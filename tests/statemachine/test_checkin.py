@@ -1,7 +1,5 @@
 """Tests of check-in and of the release of no-show bookings."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st

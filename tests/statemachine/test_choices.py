@@ -1,7 +1,5 @@
 """Tests of user preferences, such as favourite seats and the deputies who may book, move and cancel for the user."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.choices.model import (

@@ -1,7 +1,5 @@
 """Tests of the commands that a leader proposes automatically: requiring peer TLS and seeding the backup schedule."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.cluster.backups.model import BackupSchedule, SeedBackups

@@ -1,7 +1,5 @@
 """Tests of email confirmation codes: daily limits per address and per network, and no codes for an address whose owner has declined."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.registration.model import RegisterUser

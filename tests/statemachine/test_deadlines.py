@@ -1,7 +1,5 @@
 """Tests of check-in and approval deadlines that pass while the cluster is down."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.booking import deadlines

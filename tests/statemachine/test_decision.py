@@ -1,7 +1,5 @@
 """Tests of interacting booking rules: used and held time counts, shortening is always allowed, and a declined change has no effect."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of account deletion, the expiry of unused accounts, and the registration limit per network."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.storage.new_cluster import _end_sessions

@@ -1,7 +1,5 @@
 """Tests of the command that logs all users out."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.users.model import EndAllSessions

@@ -1,7 +1,5 @@
 """Tests that after an erasure a snapshot holds only the personal data that `snapshot/personal_data.py` declares as retained."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec import Struct, msgpack
 from msgspec.structs import replace

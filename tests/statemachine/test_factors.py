@@ -1,7 +1,5 @@
 """Tests of second-factor rules that depend on log order, such as concurrent commands."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the event feed: order, eviction, reporting of evicted events, and snapshots."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of what the staff of a space may do for other users, and of guest bookings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that a frozen view stays byte-identical to the state at its index, whatever entries are applied while it is read."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable
 from random import Random

@@ -1,7 +1,5 @@
 """Fuzz tests that no command crashes the state machine. See `scripts.tools.model.fuzzer`."""
 
-from __future__ import annotations
-
 import random
 from typing import get_args
 

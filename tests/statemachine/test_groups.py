@@ -1,7 +1,5 @@
 """Tests of groups and their reserved zones: no booking method gives a non-member a seat in a zone before its release time."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Tests of imports: atomicity, importing the same rows twice, and invalid rows."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

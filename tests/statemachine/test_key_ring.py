@@ -1,7 +1,5 @@
 """Tests of data keys and signing keys: races have one winner, limits are enforced, and snapshots keep every key."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.cluster.keys import rules as keys

@@ -1,7 +1,5 @@
 """Tests of kiosks: who may add and remove them, their audit records, and snapshots."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.users.model import SetStaff

@@ -1,7 +1,5 @@
 """Tests of a recurring meeting, set up through commands only so that the log can seed the fuzzer."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.rooms.model import (
     AttendeeReminded,
     DeclineAsGuest,

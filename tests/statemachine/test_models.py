@@ -3,8 +3,6 @@
 After every entry, the state is compared with the model and with a copy restored from a snapshot.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the calendar of monthly plans, and of their renewal while timers lag behind."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date, timedelta
 

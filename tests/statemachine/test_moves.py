@@ -1,7 +1,5 @@
 """Tests of moving a booking after the space's rules changed: only added time is checked against the new rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of notifications: address confirmation, reminders driven by log time, and the recipient of each event."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff

@@ -1,7 +1,5 @@
 """Tests of reading occupancy at a past log index: undoing the later changes gives the occupancy at that index."""
 
-from __future__ import annotations
-
 import random
 
 from deskraft.statemachine.record import CELLS_PER_DAY

@@ -2,8 +2,6 @@
 and erased, and the address is reused, in random order.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -3,8 +3,6 @@
 A settlement is the command with which a delivery runner reports the results of its deliveries.
 """
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Random orders of commands on own-month plans, with what the API's model leaves out: groups, approval, nights and overlapping months."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from datetime import date

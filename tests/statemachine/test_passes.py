@@ -1,7 +1,5 @@
 """Tests of passes: competing bookings in one entry, retention and malformed commands. See also `tests/api/booking/passes/test_passes.py`."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

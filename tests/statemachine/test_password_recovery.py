@@ -1,7 +1,5 @@
 """Tests of password reset: one expiring link, sent only to a trusted address, with no account information leaked to the requester."""
 
-from __future__ import annotations
-
 import hashlib
 
 from deskraft.statemachine.accounts.password_recovery.model import (

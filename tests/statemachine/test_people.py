@@ -1,7 +1,5 @@
 """Tests of self-service account commands, account administration, erasure and login throttling."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from hypothesis import HealthCheck, given, settings

@@ -1,7 +1,5 @@
 """Tests of personal invitation links, each of which sets the first password of an imported account once."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.personal_invitations.model import (

@@ -1,7 +1,5 @@
 """Tests of floor plan pictures: permissions, audit records, events, and storage in snapshots with one frame per picture."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that single bookings, baskets, series, moves and waitlist promotions obey the same limits, and that a refusal names the limit."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any
 

@@ -3,8 +3,6 @@
 `tests/controls` tests the checkers themselves, on state machines with planted bugs.
 """
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st

@@ -3,8 +3,6 @@
 The reference scans all bookings for every decision and shares only the record types with the real rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of registration: the registration setting, invitations, and sign-up requests that reveal nothing about an address."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.groups.model import PutGroup, RemoveGroup

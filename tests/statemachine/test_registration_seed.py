@@ -1,7 +1,5 @@
 """Tests that the registration rule from cluster.yml is applied once and never replaces a rule that an administrator set."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.registration.model import (
     RegistrationRule,
     SeedRegistration,

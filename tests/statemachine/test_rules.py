@@ -1,7 +1,5 @@
 """Tests of the rules fingerprint: it is the same for the same code on any runtime, and changes whenever the meaning of the log does."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Literal
 

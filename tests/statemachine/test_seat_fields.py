@@ -1,7 +1,5 @@
 """Tests of a space's custom seat fields: seat values, waitlist conditions on them, and the effect of changing the fields."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the security log: size limits and retention."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.security_log import rules as security_log

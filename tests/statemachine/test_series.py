@@ -1,7 +1,5 @@
 """Tests of series: booking all dates or only the free ones, a result per date, and cancelling the remaining dates."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import (

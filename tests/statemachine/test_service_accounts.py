@@ -1,7 +1,5 @@
 """Tests of service accounts: no person can log in as one, and none counts as the last administrator."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

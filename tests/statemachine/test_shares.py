@@ -3,8 +3,6 @@
 `tests/docs/test_declared_shares.py` lists the limits.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from hashlib import sha256
 from itertools import count

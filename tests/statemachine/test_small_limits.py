@@ -1,7 +1,5 @@
 """Tests with limits set to 1, 2 or 3: excess data is refused or evicted, but replicas stay equal and derived tables stay correct."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Tests of freezing, encoding and restoring snapshots, and of rejecting corrupt ones."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from hypothesis import given, settings

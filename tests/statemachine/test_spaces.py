@@ -1,7 +1,5 @@
 """Tests of creating and changing spaces and seats, and of the effect on existing bookings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec
@@ -36,6 +34,7 @@ from deskraft.statemachine.spaces.spaces.rules import without
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, new_space
 from scripts.tools.model.checker import complaints
+from tests.statemachine.support.snapshots import frame_bodies, framed, rows_frame
 from tests.statemachine.support.spaces import ATTIC, NO_CONSENT, Premises, affected
 
 
@@ -277,8 +276,6 @@ def test_rules_and_details_survive_a_snapshot(world: Premises) -> None:
 
 
 def test_snapshot_with_invalid_space_or_seat_rows_is_rejected(world: Premises) -> None:
-    from tests.statemachine.support.snapshots import frame_bodies, framed, rows_frame
-
     assert world.revise(name="Other").ok
     chunks = frame_bodies(b"".join(world.state.freeze().chunks()))
     for table, rows, complaint in (

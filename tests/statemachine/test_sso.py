@@ -1,7 +1,5 @@
 """Tests of single sign-on commands in random order: no exception, lossless snapshots, limits hold, and an administrator remains."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import get_args
 

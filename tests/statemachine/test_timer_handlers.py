@@ -1,6 +1,4 @@
-"""Every kind of timer has exactly one handler."""
-
-from __future__ import annotations
+"""Every kind of timer has exactly one handler, and a node does not start with an incomplete registry."""
 
 import subprocess
 import sys
@@ -12,13 +10,31 @@ from deskraft.statemachine.registry import timer_handler
 from deskraft.statemachine.store import timers
 
 
-def test_importing_state_registers_handler_for_every_timer_prefix() -> None:
-    """Run in a fresh interpreter, because other tests import modules that a node might not import."""
-    script = "from deskraft.statemachine import registry, state; print(*registry.TIMER_HANDLERS)"
-    registered = subprocess.check_output([sys.executable, "-c", script], text=True).split()
-    prefixes = [value for name, value in vars(timers).items() if name.endswith("_DUE")]
-    assert sorted(registered) == sorted(prefixes)
-    assert {len(prefix) for prefix in prefixes} == {timers.PREFIX_LENGTH}
+def test_timer_prefixes_are_distinct_and_of_one_length() -> None:
+    assert len(set(timers.PREFIXES.values())) == len(timers.PREFIXES)
+    assert {len(prefix) for prefix in timers.PREFIXES.values()} == {timers.PREFIX_LENGTH}
+
+
+@pytest.mark.system
+def test_rules_do_not_load_if_a_timer_has_no_handler() -> None:
+    script = """
+from deskraft.statemachine.store import timers
+timers.PREFIXES |= {"NEW_DUE": "!:"}
+import deskraft.statemachine.state
+"""
+    result = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=False)
+    assert result.stderr.endswith("NEW_DUE has no @timer_handler\n")
+
+
+@pytest.mark.system
+def test_tables_do_not_load_if_the_module_of_one_is_not_imported() -> None:
+    script = """
+import sys, types
+sys.modules["deskraft.statemachine.snapshot.tables.past"] = types.ModuleType("past")
+import deskraft.statemachine.snapshot.tables
+"""
+    result = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=False)
+    assert result.stderr.endswith("KeyError: 'past_terms'\n")
 
 
 def test_registering_second_timer_handler_raises() -> None:

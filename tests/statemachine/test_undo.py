@@ -1,7 +1,5 @@
 """Tests that an undo within five minutes gives back what there was, and gets round nothing that has changed since."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

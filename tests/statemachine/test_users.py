@@ -1,7 +1,5 @@
 """Tests of cluster bootstrap, registration and sessions."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine import limits

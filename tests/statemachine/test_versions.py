@@ -1,7 +1,5 @@
 """Tests of the cluster's rules version: raising it, releases that do not support it, and version-dependent encoding."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the waitlist: promotion in the entry that frees a seat, order, expiry, limits, and random command sequences."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest
@@ -35,6 +33,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     SpaceRules,
 )
 from deskraft.statemachine.state import restore
+from deskraft.statemachine.store.tables import ApplyContext
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -403,8 +402,6 @@ def test_finished_entries_do_not_count_against_waitlist_limit() -> None:
 
 
 def test_purge_user_removes_all_their_waitlist_entries() -> None:
-    from deskraft.statemachine.store.tables import ApplyContext
-
     world = World()
     world.booked("b1", user="bob")
     join_waitlist(world, "w1")

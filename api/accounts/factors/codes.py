@@ -1,12 +1,12 @@
 """One-time codes: codes of authenticator apps (TOTP, RFC 6238: SHA-1, 6 digits, 30 seconds) and recovery codes."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import hmac
 import re
 import secrets
+
+lazy import pyotp
 
 from deskraft.api.accounts.factors import operator_codes
 from deskraft.api.auth.key_upkeep import encrypted
@@ -32,15 +32,11 @@ def secret_text(seed: bytes) -> str:
 
 def address_of(seed: bytes, login: str, cluster: str) -> str:
     """Return the otpauth URI that is shown as a QR code."""
-    import pyotp
-
     return pyotp.TOTP(secret_text(seed)).provisioning_uri(login, issuer_name=f"Deskraft {cluster}")
 
 
 def step_of(seed: bytes, code: str, now_ms: int, *, strict: bool = False) -> int | None:
     """Return the time step that matches the TOTP code, or None. Unless `strict`, the phone's clock may be one step off."""
-    import pyotp
-
     generator, now, typed = pyotp.HOTP(secret_text(seed)), now_ms // STEP_MS, _plain(code).encode()
     steps = (now,) if strict else (now - 1, now, now + 1)
     return max(

@@ -1,7 +1,5 @@
 """Verification of second factors: as the second step of a log-in, as a passkey-only log-in, or as a step-up within a session."""
 
-from __future__ import annotations
-
 import logging
 import math
 from typing import Annotated, Any

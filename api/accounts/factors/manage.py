@@ -1,7 +1,5 @@
 """A user's own factors and recovery codes; for administrators, the factor policy and resetting a user's factors."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from typing import Annotated

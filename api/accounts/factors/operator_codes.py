@@ -3,8 +3,6 @@
 They grant no new privilege, because the holder of the secret file can already act as a cluster node.
 """
 
-from __future__ import annotations
-
 import hmac
 import re
 

@@ -4,8 +4,6 @@ No attestation is requested, so any authenticator is accepted. The `webauthn` li
 run in a thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import hashlib
@@ -14,6 +12,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import msgspec
+lazy from webauthn import verify_authentication_response, verify_registration_response
 
 from deskraft.api.auth import tickets
 from deskraft.api.auth.pending_login import PENDING_MS
@@ -141,8 +140,6 @@ async def created(context: RequestContext, given: Json, challenge: bytes) -> Pas
     host, origins = _host(context), _origins(context)
 
     def verify() -> Passkey:
-        from webauthn import verify_registration_response
-
         try:
             registration = verify_registration_response(
                 credential=given, expected_challenge=challenge, expected_rp_id=host, expected_origin=origins
@@ -188,8 +185,6 @@ async def proof_of(
     host, origins = _host(context), _origins(context)
 
     def verify() -> int:
-        from webauthn import verify_authentication_response
-
         try:
             return verify_authentication_response(
                 credential=assertion.given,

@@ -1,7 +1,5 @@
 """Endpoints that read the security log: users read their own records, and administrators read all records."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Conversion of security log records to API views."""
 
-from __future__ import annotations
-
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.node.delivery.security_stream import fields_of
 from deskraft.statemachine.accounts.security_log.model import SecurityRecord

@@ -1,7 +1,5 @@
 """The endpoint with which an administrator logs out all users."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

@@ -22,8 +22,6 @@ Without a session the response is 204 instead of an error, so that a page can ch
 causing errors.
 """
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 from aiohttp import web

@@ -8,12 +8,13 @@ A script injected into the page later cannot steal a lasting credential: the gra
 signatures cannot be made in advance, and the session is too old to bind another key.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web
 from msgspec import Meta
+lazy from cryptography.exceptions import InvalidSignature
+lazy from cryptography.hazmat.primitives import hashes
+lazy from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 from deskraft.api.accounts.sessions.browser import access_token_response, refuse_foreign_page, session_cookie
 from deskraft.api.auth.request_context import RequestContext
@@ -127,10 +128,6 @@ async def hand_over(context: RequestContext, body: HandOverBody) -> web.Response
 
 
 def _is_signed(public_key: str, body: HandOverBody) -> bool:
-    from cryptography.exceptions import InvalidSignature
-    from cryptography.hazmat.primitives import hashes
-    from cryptography.hazmat.primitives.asymmetric import ec, utils
-
     r, s = int(body.signature[:_NUMBER_DIGITS], 16), int(body.signature[_NUMBER_DIGITS:], 16)
     try:
         key = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), bytes.fromhex(public_key))

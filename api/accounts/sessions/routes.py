@@ -5,8 +5,6 @@ session (`session:<id>`). Tokens are derived from the session in the stored outc
 tokens and no token is stored.
 """
 
-from __future__ import annotations
-
 import logging
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ The account is a sample user without any rights over others. A proxy on the same
 loopback address too, so the log-in is refused if either the configuration or the request shows signs of one.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Request bodies for registering and logging in."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

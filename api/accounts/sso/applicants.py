@@ -1,7 +1,5 @@
 """The account that an applicant of single sign-on may already have, and what approving does by default."""
 
-from __future__ import annotations
-
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError

@@ -1,7 +1,5 @@
 """Mapping of an identity provider's claims to the fields of a log-in command."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 

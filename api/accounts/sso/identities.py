@@ -1,7 +1,5 @@
 """Endpoints for the caller's links to identity providers. A link outlives the session, so creating one requires the password again."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.accounts.sso.login import PATH, provider_in_path

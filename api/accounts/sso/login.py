@@ -8,8 +8,6 @@ Browsers are redirected only to the provider, to a route of the web page, or to 
 browser receives an error code, and the reason is written to the node's log.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import logging

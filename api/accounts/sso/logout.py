@@ -4,8 +4,6 @@ A front-channel request comes from a frame on the provider's page and carries no
 credential. Neither channel lets an unauthenticated caller write to the Raft log.
 """
 
-from __future__ import annotations
-
 import asyncio
 from urllib.parse import parse_qs
 

@@ -1,7 +1,5 @@
 """Redirect targets and cookies for the steps of single sign-on."""
 
-from __future__ import annotations
-
 import logging
 from urllib.parse import urlencode
 

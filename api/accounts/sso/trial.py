@@ -5,8 +5,6 @@ ticket instead of redeeming it. Only the administrator who started the test can 
 URL.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

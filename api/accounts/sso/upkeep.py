@@ -1,7 +1,5 @@
 """Background tasks for single sign-on: seed the providers from cluster.yml, and re-encrypt client secrets when the secret file changes."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 

@@ -1,7 +1,5 @@
 """The endpoint that sets the last day of a membership."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Previews who will pay for the bookings of a hand-over, by running the rules in a trial transaction."""
 
-from __future__ import annotations
-
 from collections import ChainMap, Counter
 from copy import copy
 from typing import cast

@@ -1,7 +1,5 @@
 """The preview of a hand-over: what moves, what stays, and which of the receiver's desks clash."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 

@@ -6,8 +6,6 @@ verification and gets the stored outcome, because the first attempt may have cha
 the account.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Request bodies for account self-service and user administration."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import UNSET, Meta, UnsetType

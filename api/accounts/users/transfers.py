@@ -1,7 +1,5 @@
 """The endpoint that hands one account's bookings and entitlements over to another account."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Schemas and validation for the attendee list in a request body."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Literal
 

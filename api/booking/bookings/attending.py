@@ -1,7 +1,5 @@
 """Merges the meetings that a member is invited to into the member's own booking list."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from deskraft.api.core.problems import parameter_error

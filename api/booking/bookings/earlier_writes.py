@@ -3,8 +3,6 @@
 A client that chose the seat itself needs this to repeat its request, because that seat is no longer offered.
 """
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext

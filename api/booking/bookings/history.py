@@ -5,8 +5,6 @@ Each item has a position in its user's list, and archiving does not change that 
 valid across archiving. The archive is queried only when the page covers positions that are not in memory.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

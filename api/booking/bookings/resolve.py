@@ -5,8 +5,6 @@ machine has no time zone data, so this module computes the cells and opening win
 change before the command is applied, the command is rejected and resolved again.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime, time
 from typing import Annotated, NamedTuple
 

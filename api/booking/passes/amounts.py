@@ -1,7 +1,5 @@
 """Converts a pass amount and its expiry dates into a `Lot`, or into the first month of a plan."""
 
-from __future__ import annotations
-
 from datetime import date, datetime, timedelta
 
 from msgspec.structs import replace

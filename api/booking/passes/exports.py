@@ -1,7 +1,5 @@
 """The rows of the files of balances and of the ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from deskraft.api.booking.passes.ledger_dates import LedgerDates

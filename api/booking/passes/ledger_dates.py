@@ -1,7 +1,5 @@
 """The local date under which a ledger line counts. Month's end and the ledger's file share it, so that they add up."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """Reads from the ledger what has happened to the balance that an imported row sets."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 

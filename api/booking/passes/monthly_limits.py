@@ -1,7 +1,5 @@
 """What is left of a member's monthly limits. A flat rate with such a limit is shown beside the balances of passes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

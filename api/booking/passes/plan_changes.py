@@ -1,7 +1,5 @@
 """What staff read before and after they sell, change or stop a monthly plan."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from datetime import date

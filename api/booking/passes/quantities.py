@@ -1,7 +1,5 @@
 """Reads the amounts of an imported row of balances, and finds their units."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """Previews the passes that cancelling or ending a booking would refund, so that the user can decide beforehand."""
 
-from __future__ import annotations
-
 from aiohttp import web
 from msgspec.structs import replace
 

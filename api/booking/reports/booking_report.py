@@ -3,8 +3,6 @@
 `node.reports.booking_statistics` computes the figures; this module builds the rows.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from aiohttp import web

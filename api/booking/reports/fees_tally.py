@@ -5,8 +5,6 @@ A flat rate counts for the local dates at whose end it applied. So one that is t
 not invoiced.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date

@@ -3,8 +3,6 @@
 A log does not record what it evicts. So one that is just full counts too, for the time before its oldest row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from deskraft.api.core.transport.pacing import paced

@@ -1,7 +1,5 @@
 """Keeps members from deleting their own accounts while Month's end may still need their names."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import date, timedelta
 

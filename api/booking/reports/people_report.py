@@ -1,7 +1,5 @@
 """The report by person (JSON, CSV or a workbook). The three tallies count; this module puts names to the counts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from datetime import date
 from operator import itemgetter

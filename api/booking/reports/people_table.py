@@ -1,7 +1,5 @@
 """The report by person as a file: with the API's names for scripts, or with the page's texts for a reader."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from functools import cache

@@ -1,7 +1,5 @@
 """Counts each person's booked time, charges and no-shows, from the bookings and the pass ledger."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Finds in the pass ledger what each holder was sold between two local dates."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date
 from operator import attrgetter

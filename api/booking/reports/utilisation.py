@@ -4,8 +4,6 @@
 hour, day, seat, zone, group or space, or by weekday and hour for a heat map.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 from aiohttp import web

@@ -12,8 +12,6 @@ The count periodically yields to other requests. Each seat is read atomically, b
 Past days do not change.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta, tzinfo
 from functools import lru_cache
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Finds the nearest times at which a room is free, when a room search has no results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import date, time, timedelta
 from heapq import merge

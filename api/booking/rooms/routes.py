@@ -1,7 +1,5 @@
 """Endpoints for room booking attendees: search for users to invite, change the list, and decline an invitation."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Finds a free room for a number of people at a time."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from aiohttp import web

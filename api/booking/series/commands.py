@@ -1,7 +1,5 @@
 """Builds the commands that book, move and extend a series, from its recurrence rule and the local time of its space."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from datetime import date, datetime, time

@@ -1,7 +1,5 @@
 """Finds the series in a request's path for a caller who may change it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from deskraft.api.auth.booking_lookup import visible_series

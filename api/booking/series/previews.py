@@ -1,7 +1,5 @@
 """Builds the response that previews new or moved dates of a series."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 

@@ -1,7 +1,5 @@
 """Endpoints to read a series and to list a user's series."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.booking_lookup import find_bookings, visible_series

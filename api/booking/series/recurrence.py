@@ -9,8 +9,6 @@ Dates and times are local to the space, so a series at 09:00 stays at 09:00 acro
 day on which the time does not exist is skipped and not counted.
 """
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from collections.abc import Iterable, Iterator, Sequence

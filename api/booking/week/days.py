@@ -1,7 +1,5 @@
 """Builds one day of a member's week: the bookings, the fixed desk, and an offer if the member has no usable desk."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 from itertools import islice

@@ -4,8 +4,6 @@ A series is one decision, however many dates it has. So it sets the hours of its
 for the other days.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Offers a member one desk for a day: the usual one, else a favourite, else the nearest."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """The week endpoint: everything that a member needs to plan the coming days, in one read."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """Finds a member's team, and the teammates who have a desk on a day. The work depends on the team, not on the office."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, KeysView
 from datetime import date
 

@@ -7,8 +7,6 @@ The administrator role is checked after a linearizable read, so that other users
 audit record is applied. Every decision is also logged locally (logger `deskraft.audit`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterator

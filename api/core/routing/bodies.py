@@ -1,7 +1,5 @@
 """The base class of request bodies, and field types shared between features. Unknown fields are rejected."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from msgspec import Meta, Struct

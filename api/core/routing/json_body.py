@@ -8,8 +8,6 @@ bidirectional overrides in strings are rejected, because names and reasons are s
 mails and in calendars (Unicode Technical Report 36, 2.5).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from functools import lru_cache

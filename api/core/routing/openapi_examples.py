@@ -4,8 +4,6 @@ Examples of request bodies are declared on their routes, with dates from `FIRST_
 serves the document, so that the examples can be sent as they are.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import date, timedelta
 

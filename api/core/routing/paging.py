@@ -1,7 +1,5 @@
 """Cursors, links and limits of paginated responses."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 
 from deskraft.api.core.problems import parameter_error

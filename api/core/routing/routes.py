@@ -1,7 +1,5 @@
 """The decorators that declare a route on its handler."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Concatenate, Protocol
 

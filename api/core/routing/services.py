@@ -1,7 +1,5 @@
 """Services that every layer may use. `app.build_app` constructs them once."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -27,7 +25,7 @@ from deskraft.node.runtime.loop_lag import LoopLag
 from deskraft.node.transport.certificates import Certificates
 from deskraft.wire.cluster import LoopbackNameView
 
-if TYPE_CHECKING:
+if TYPE_CHECKING:  # A dataclass resolves its fields' lazy names, so every node would load OpenTelemetry.
     from deskraft.node.runtime.tracing import Tracing
 
 

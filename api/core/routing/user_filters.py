@@ -1,7 +1,5 @@
 """Query parameters that select users, in lists, exports and the audit log."""
 
-from __future__ import annotations
-
 from deskraft.api.core.problems import parameter_error
 from deskraft.api.core.routing.endpoint import Parameter, choice
 from deskraft.api.core.views.people import search_key, searched_text

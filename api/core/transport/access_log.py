@@ -7,8 +7,6 @@ Lines are buffered in memory. A thread passes them to `logging` (logger `deskraf
 second, so formatting them delays no response. Lines beyond MAX_WAITING are counted and dropped.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -6,8 +6,6 @@
 Both are checked when the server starts. If an aiohttp release has changed either, the node logs a warning and serves without that feature.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

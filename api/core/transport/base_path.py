@@ -5,8 +5,6 @@ and a node still answers at its own root. It is added to the links in every resp
 because every node accepts it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from aiohttp import web

@@ -5,8 +5,6 @@ A request needs about a dozen iterations of the event loop, and would wait for a
 competing caller. Any other caller whose step overran the budget gets a *penalty* of some iterations.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 

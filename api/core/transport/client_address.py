@@ -5,8 +5,6 @@ Any client can send `Forwarded` (RFC 7239) or `X-Forwarded-For`, so these header
 present, one of them was not set by the proxy, so both are ignored.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from functools import lru_cache

@@ -3,8 +3,6 @@
 A response that contains a secret or reflects untrusted input is never compressed, because its length would leak the secret (BREACH).
 """
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.core.transport.responses import ContentResponse

@@ -1,7 +1,5 @@
 """Concurrency limits for reports and backups, so that they cannot crowd out bookings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The origins come from the replicated membership, so adding a member needs no res
 or sooner for an unknown origin, which may belong to a new member.
 """
 
-from __future__ import annotations
-
 import time
 from functools import lru_cache
 from ipaddress import ip_address

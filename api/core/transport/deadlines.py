@@ -4,8 +4,6 @@
 same duration and expire in order, so only the oldest needs a timer.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import cached_property
 from types import TracebackType

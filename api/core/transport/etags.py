@@ -5,8 +5,6 @@ weak for a compressed response and strong otherwise. A 304 saves bandwidth only:
 itself still run.
 """
 
-from __future__ import annotations
-
 import re
 
 from aiohttp import web

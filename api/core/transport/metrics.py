@@ -1,7 +1,5 @@
 """Request metrics, and helpers that write the Prometheus text format."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Log entries are applied during a pause. So iterate over a copy, never over a tab
 after a pause may have been changed or deleted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable
 

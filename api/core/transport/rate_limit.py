@@ -1,7 +1,5 @@
 """The `rate_limit` setting of cluster.yml: a node-local token bucket for each client address (a /64 for IPv6)."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 
 from deskraft.api.core.problems import ApiError

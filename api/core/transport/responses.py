@@ -1,7 +1,5 @@
 """Constructors of HTTP responses. Constant headers are prepared once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -5,8 +5,6 @@ one of the route's *permits*: it runs before the requests that have not started,
 the route starts no other request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from bisect import insort

@@ -1,7 +1,5 @@
 """API views of fixed desks, and booking-like records that show their holders as present."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 

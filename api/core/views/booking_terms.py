@@ -1,7 +1,5 @@
 """The terms that a booking's view states: the cancellation deadline, and the passes that paid for the booking."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import attrgetter
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Visibility of seats in hidden zones, which are shown only to the groups that may use them, staff and administrators."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from deskraft.statemachine.booking.policies import closed_zones

@@ -4,8 +4,6 @@ Every read whose answer depends on a last day takes its state from `as_known_to`
 such a date.
 """
 
-from __future__ import annotations
-
 from copy import copy
 
 from deskraft.statemachine.accounts.departures.store import DepartureStore

@@ -1,7 +1,5 @@
 """Tells, in the answer to a booking, that it has ended its owner's wait for a desk in another space."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.api.core.views.serializers import booking_view

@@ -1,7 +1,5 @@
 """Warnings about changes that lift a requirement of passes as a side effect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """Display names in requests and responses, and finding people by name."""
 
-from __future__ import annotations
-
 import unicodedata
 from typing import Annotated
 

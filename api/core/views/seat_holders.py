@@ -4,8 +4,6 @@ A booking whose change awaits approval holds two places, and is indexed only und
 booking that staff kept on a fixed desk goes before the desk's holder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from operator import attrgetter
 

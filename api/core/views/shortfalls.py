@@ -1,7 +1,5 @@
 """Describes the refusal `no-pass`."""
 
-from __future__ import annotations
-
 from typing import cast
 
 from deskraft.api.core.local_time import optional_date

@@ -1,7 +1,5 @@
 """Warnings about passes that their holder cannot spend, because `desks_by_hour` decides which unit pays for a desk."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from deskraft.api.core.views.people import person_view

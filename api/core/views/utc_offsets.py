@@ -1,7 +1,5 @@
 """The UTC offsets with which the cluster resolves a space's local times, for pages and commands."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from functools import lru_cache
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Expands fixed desks into calendar feed events, one for each date on which the space is open."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import date
 

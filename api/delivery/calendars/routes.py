@@ -9,8 +9,6 @@ A URL stops working when its user revokes or replaces it, and on the events list
 invalid URL returns a plain 404.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Annotated
 

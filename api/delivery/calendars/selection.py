@@ -5,8 +5,6 @@ bookings, so that it does not reveal people's history. A user's feed has the new
 ones for PAST_DAYS. Both have the days of fixed desks from yesterday on.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple

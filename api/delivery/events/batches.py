@@ -4,8 +4,6 @@ Only the public form of events is compressed. What a subscriber may see in full 
 the length of the output never depends on how private text resembles other people's text (BREACH).
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from msgspec import structs

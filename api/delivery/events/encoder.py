@@ -3,8 +3,6 @@
 `EventEncoder` caches the newest events, so that ten thousand streams share one copy. The cache is bounded and affects only performance.
 """
 
-from __future__ import annotations
-
 import msgspec
 from msgspec import Struct
 

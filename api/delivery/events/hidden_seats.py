@@ -1,7 +1,5 @@
 """Redacts seats in hidden zones from other users' events before a subscriber receives them."""
 
-from __future__ import annotations
-
 from deskraft.api.core.views.hidden_zones import HiddenZones
 from deskraft.node.delivery.cloudevents import SEAT_STATE, Data, PublicEvent, Seen, seat_states
 

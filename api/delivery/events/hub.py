@@ -20,8 +20,6 @@ stream ends when its token or session ends or its user's role changes. All strea
 cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import zlib

@@ -5,8 +5,6 @@ uses when it fails over). The position is checked after a linearizable read, so 
 is not caused by lag. `node/delivery/cloudevents.py` decides who sees an event, and `hub.py` writes the streams.
 """
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 
 from aiohttp import HttpVersion11, web

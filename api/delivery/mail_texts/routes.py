@@ -2,8 +2,6 @@
 template is written to the log.
 """
 
-from __future__ import annotations
-
 from typing import get_args
 
 from aiohttp import web

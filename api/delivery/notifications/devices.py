@@ -3,8 +3,6 @@
 Push requires an HTTPS `public_url` in cluster.yml, because a browser's subscription is bound to a single origin.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import blake2b
 from typing import Annotated, Literal

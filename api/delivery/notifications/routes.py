@@ -5,8 +5,6 @@ that requires the cluster secret. The resulting command names the verified addre
 has changed the address in the meantime.
 """
 
-from __future__ import annotations
-
 import math
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Request bodies for notification settings and address confirmation."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import Meta

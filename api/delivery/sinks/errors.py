@@ -1,7 +1,5 @@
 """Why a sink has not delivered its events, as its pending retries and dead letters record it."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry

@@ -1,7 +1,5 @@
 """Counts the events that a webhook has yet to get."""
 
-from __future__ import annotations
-
 import asyncio
 from itertools import batched
 

@@ -4,8 +4,6 @@ creates webhooks.
 Each action is one command, which is authorised and audited when it is applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Annotated
 

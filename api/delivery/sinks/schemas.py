@@ -1,7 +1,5 @@
 """Request bodies for the webhook endpoints."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, UnsetType

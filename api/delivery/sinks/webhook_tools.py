@@ -1,7 +1,5 @@
 """Helpers for the webhook endpoints: keys, a client for test deliveries, URL validation."""
 
-from __future__ import annotations
-
 import asyncio
 
 from aiohttp import ThreadedResolver

@@ -7,8 +7,6 @@ A secret appears only in the response to the request that created it, and in ret
 The node that receives a test request sends the test event directly, without retries and without a log entry.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 import msgspec

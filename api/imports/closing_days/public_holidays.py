@@ -5,13 +5,14 @@ data. A date with hours of its own is left unchanged because an administrator se
 because reports depend on it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
+
+lazy import holidays
+lazy from holidays.registry import COUNTRIES
 
 from deskraft.api.spaces.spaces.special_days import changed, has_own_hours, row_on
 from deskraft.statemachine.spaces.spaces.model import CLOSED, SpaceRules, SpecialDays
@@ -82,8 +83,6 @@ def last_holiday_year(rules: SpaceRules) -> int | None:
 
 @lru_cache(maxsize=64)
 def _found(country: str, region: str, year: int, language: str) -> HolidayYear | None:
-    import holidays  # Imported lazily, because the import takes about 0.1 s.
-
     try:
         # Some countries have Russian only as a local variant, such as ru_KZ.
         supported, local = holidays.country_holidays(country).supported_languages, f"{language}_{country}"
@@ -105,9 +104,6 @@ def _found(country: str, region: str, year: int, language: str) -> HolidayYear |
 
 
 def _countries(only: str | None) -> list[CountryView]:
-    import holidays
-    from holidays.registry import COUNTRIES
-
     codes = {names[1] for names in COUNTRIES.values()}
     # Omit the regions, because loading them for all countries would exceed the request timeout.
     if only is None:

@@ -2,8 +2,6 @@
 applied as one ordinary space change, which lists the affected bookings (`api/spaces/spaces/admin.py`).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Runs the `worker` process on a file and keeps the returned rows in encoded form."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Import job endpoints. A job exists only on the node that created it; other nodes return `job-not-here`."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin

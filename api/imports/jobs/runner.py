@@ -1,7 +1,5 @@
 """Runs an import job on its node through the states receiving, reading, checking and importing."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

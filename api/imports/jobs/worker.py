@@ -4,8 +4,6 @@ Standard input carries a `Task` followed by the file. Standard output carries `P
 `Parsed` or `Unreadable`. Each message is length-prefixed msgpack. If the node exits, the process exits at its next write.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

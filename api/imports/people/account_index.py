@@ -1,7 +1,5 @@
 """Finds the accounts that share anything with a row of a staff list. `matching.py` decides what that proves."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator
 from itertools import islice

@@ -1,7 +1,5 @@
 """Unblock nobody by an address alone without an answer: the mailbox may have a new owner."""
 
-from __future__ import annotations
-
 from itertools import islice
 from zlib import crc32
 

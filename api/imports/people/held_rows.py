@@ -5,8 +5,6 @@ doubt (`statemachine/imports/held_rows.py`). A doubt belongs to its row, and end
 waits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

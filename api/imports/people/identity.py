@@ -1,7 +1,5 @@
 """Reads from a row of a staff list who the person is: login, employee id, addresses and name."""
 
-from __future__ import annotations
-
 import re
 from hashlib import blake2s
 from typing import NamedTuple

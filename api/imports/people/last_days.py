@@ -1,7 +1,5 @@
 """Plans what a staff list does to the last days of memberships, and counts the desks that this will free."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.api.imports.people.person import Person

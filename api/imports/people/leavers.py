@@ -5,8 +5,6 @@ A status such as "suspended" only blocks the account; "left" also ends the membe
 asked about.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from datetime import date

@@ -10,8 +10,6 @@ another row.
 Without `hold`, a question refuses the file. So where a row can give nobody access, the import assumes the answer, and warns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 from zlib import crc32

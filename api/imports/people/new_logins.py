@@ -1,7 +1,5 @@
 """Chooses the logins of imported people, and generates one where a row has none."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import count

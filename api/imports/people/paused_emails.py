@@ -1,7 +1,5 @@
 """Counts the people whose emails an import of a staff list pauses (`statemachine/accounts/addresses.py`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from deskraft.statemachine import gates

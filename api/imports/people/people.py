@@ -11,8 +11,6 @@ The functions are named after the rules in `docs/integrating/import-rules.md`.
 An import never grants the administrator or staff role.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from datetime import date

@@ -1,7 +1,5 @@
 """What the steps of importing a staff list share: the options, one person's values, and the warnings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ A cell applies when it differs from the last list, so a change that somebody mad
 whose row has it, in whatever order the rows come. A missing person is blocked or named in a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import date
 from itertools import batched

@@ -1,7 +1,5 @@
 """Resolves the groups that the rows of a staff list name."""
 
-from __future__ import annotations
-
 import re
 
 from deskraft.api.core.views.people import tidy_name

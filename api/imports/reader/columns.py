@@ -1,7 +1,5 @@
 """Finds the header row among the first lines of a table, and maps its columns to fields."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import islice, tee

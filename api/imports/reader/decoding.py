@@ -4,10 +4,10 @@ No detector reads every file: `O’Brien` can come back as `OíBrien` without an
 and a guess of Russian or Western, need no question. A Western list is often taken for Windows-1250 or UTF-8.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
+
+lazy from bs4.dammit import UnicodeDammit
 
 from deskraft.api.imports.reader.errors import LineError, shortened
 
@@ -59,8 +59,6 @@ def unsupported_file() -> LineError:
 
 
 def _encoding_of(data: bytes, answer: str) -> str:
-    from bs4.dammit import UnicodeDammit
-
     result = UnicodeDammit(data, user_encodings=["utf-8"])
     guess = (result.detector.chardet_encoding or "").lower()
     if mark := result.detector.sniffed_encoding:

@@ -1,7 +1,5 @@
 """Splits CSV text into records. Follows RFC 4180, and also accepts the malformed CSV of LibreBooking's templates."""
 
-from __future__ import annotations
-
 import csv
 import re
 from collections.abc import Iterator, Sequence

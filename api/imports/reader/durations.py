@@ -1,7 +1,5 @@
 """Parses a booking's length, such as 2:30, 2h 30m, 1.5 hours or 90 min."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 

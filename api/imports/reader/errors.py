@@ -1,7 +1,5 @@
 """Defines `LineError`, which every stage of an import raises."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 from msgspec import UNSET

@@ -6,8 +6,6 @@ the import requires the user to decide, or only warns if such rows are common. A
 name, so a staff list also asks about a lone name wherever the table suggests sections.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 openpyxl returns the format string but does not apply it. Fraction, exponent and conditional formats are rendered as plain numbers.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import ROUND_HALF_UP, Context, Decimal
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Collects the parts of a file that are not imported, and reports them as one warning per column or cause."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec import Struct

@@ -4,8 +4,6 @@ Excel shows a CSV file with an unexpected delimiter in one column. People save i
 whose rows are quoted whole.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import islice, takewhile, tee

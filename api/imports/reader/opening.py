@@ -1,7 +1,5 @@
 """Opens a file as a `Table` by detecting its format, sheet and header row."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Warns of a table whose rows seem to be packed into one cell each, and are not split."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import islice
 

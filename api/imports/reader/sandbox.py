@@ -4,8 +4,6 @@ The child reads the file from standard input and writes a msgpack `_Result` to s
 it starts quickly.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import subprocess

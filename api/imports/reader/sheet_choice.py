@@ -5,8 +5,6 @@ export beside the table that was made from it, and only that table is up to date
 the best sheet has no table in real columns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache, partial
 from itertools import dropwhile, takewhile

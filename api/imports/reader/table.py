@@ -3,8 +3,6 @@
 Both take time linear in the file size and may run in a thread. An error in one row does not end the stream; `Row.check` raises it later.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Sequence

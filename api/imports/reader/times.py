@@ -10,8 +10,6 @@ Monday 14 December 2026"). A date with dots has the day first. A date with slash
 the orders that fit every date in the table.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

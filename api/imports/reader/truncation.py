@@ -1,7 +1,5 @@
 """Recognises a text file that was cut in the middle of its last row. Many whole files lack a final line break too."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 

@@ -9,8 +9,6 @@ Besides common office terms, it includes the terms used by:
 Synonyms are separated by commas, and are compared after normalisation by `key_of`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import unicodedata

@@ -2,8 +2,6 @@
 dates and times in ISO 8601.
 """
 
-from __future__ import annotations
-
 import io
 import posixpath
 import re
@@ -15,6 +13,9 @@ from datetime import datetime, time, timedelta
 from typing import Any, Self
 from xml.etree.ElementTree import ParseError
 from xml.parsers.expat import errors as expat_errors
+
+lazy from openpyxl.reader.excel import ExcelReader
+lazy from openpyxl.utils import column_index_from_string
 
 from deskraft.api.imports.reader import number_formats
 from deskraft.api.imports.reader.decoding import unsupported_file
@@ -100,8 +101,6 @@ class Workbook:
     """
 
     def __init__(self, data: bytes, max_unpacked_bytes: int) -> None:
-        from openpyxl.reader.excel import ExcelReader
-
         self._archive = open_archive(data, max_unpacked_bytes)
         self._cells_left = _CELLS_PER_ELEMENT * element_budget(len(data))
         # Limit the total text, because many cells can refer to one long shared string.
@@ -169,8 +168,6 @@ class Workbook:
 
     def _totals_rows(self, name: str) -> dict[int, range]:
         """Return the columns of each Excel table in a sheet that has a totals row, keyed by that row."""
-        from openpyxl.utils import column_index_from_string
-
         folder, file = posixpath.split(self._paths[name])
         parts, relations = set(self._archive.namelist()), f"{folder}/_rels/{file}.rels"
         targets = _TABLE_PART.findall(self._archive.read(relations)) if relations in parts else []
@@ -187,8 +184,6 @@ class Workbook:
         """Return two maps keyed by row: the merges that start there as (column, width, last row), and the columns of formulas
         without a result.
         """
-        from openpyxl.utils import column_index_from_string
-
         xml = self._archive.read(self._paths[name])
         merged: dict[int, list[tuple[int, int, int]]] = {}
         uncalculated: dict[int, list[int]] = {}

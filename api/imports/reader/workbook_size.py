@@ -1,7 +1,5 @@
 """Rejects a workbook before parsing if it would take far more time or memory than its file size suggests."""
 
-from __future__ import annotations
-
 import re
 import zipfile
 

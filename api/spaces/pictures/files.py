@@ -7,8 +7,6 @@ the file. Images are never decoded here; the dimensions are limited to protect t
 SVG is rejected because it can contain active content. The web page rasterises an SVG before uploading it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

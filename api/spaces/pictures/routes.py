@@ -1,7 +1,5 @@
 """Floor plan background images: uploaded by administrators, visible to everyone who can see the space."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Annotated
 

@@ -6,8 +6,6 @@ list is still the same. The state machine checks the bookings and the fixed desk
 unseen, because the command names the space's revision.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

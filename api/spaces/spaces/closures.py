@@ -9,8 +9,6 @@ version. It scans a change of weekly hours or time zone up to shortly after the 
 booking is made in the meantime, the command is rejected and recomputed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, date, datetime, timedelta
 

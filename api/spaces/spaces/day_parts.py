@@ -4,8 +4,6 @@ A part consists of the slots that lie within both the part and that day's openin
 remaining slots are booked.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 from deskraft.api.core.local_time import open_cells, window_of

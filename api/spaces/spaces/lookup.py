@@ -1,7 +1,5 @@
 """Resolves seat and space names against the state using `names.py`, and generates ids for new seats."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Changes a group's or user's limits, and keeps one desk day from paying for several desks."""
 
-from __future__ import annotations
-
 from msgspec import UNSET
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Finds the balances that their holders could no longer spend after a change of a space's rules."""
 
-from __future__ import annotations
-
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.unusable_passes import Spending
 from deskraft.statemachine.booking.passes.model import AccountKey

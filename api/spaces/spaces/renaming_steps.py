@@ -5,8 +5,6 @@ The new name gets its rules first, the seats move second, and the emptied name l
 seat is open in between, and a step that fails leaves only rules for a name without seats.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.api.auth.request_context import RequestContext

@@ -1,7 +1,5 @@
 """Public endpoints that read spaces and their daily availability."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator, Mapping
 from datetime import timedelta
 from typing import Any, get_args

@@ -3,8 +3,6 @@
 In a PATCH body, an omitted field is unchanged, and `null` (where allowed) removes the value.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, UnsetType, field

@@ -4,8 +4,6 @@ Each such expression is a condition, with the same syntax in queries and request
 fields, so it is parsed against the space's rules.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Annotated

@@ -5,8 +5,6 @@ remains a row of its own inside a closure or a period, and is still there when t
 without a kind is from before rules version 11, and counts as a holiday.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping
 from operator import attrgetter

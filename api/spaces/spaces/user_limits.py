@@ -5,8 +5,6 @@ The result applies to every seat, so it takes only a few policy checks, plus one
 user's bookings or limits change or the next minute starts, because notice periods and horizons are whole minutes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from zoneinfo import ZoneInfo

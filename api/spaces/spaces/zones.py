@@ -6,8 +6,6 @@ command. Any other move that changes a seat's rules needs consent. A name exists
 even a retired one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Parses the error responses of chat services. Slack responds with a single word; Telegram, Mattermost and Teams with JSON."""
 
-from __future__ import annotations
-
 import re
 from codecs import BOM_UTF8
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Everyone in the chat can read the line, so it gives the seat and time but never 
 so characters that a chat treats as markup are escaped.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 from urllib.parse import parse_qs, urlsplit

@@ -3,8 +3,6 @@
 `Webhook.url` then holds only the scheme and host, and `sealed_url` holds the full URL, encrypted with a data key (`node.config.data_keys`).
 """
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 from msgspec import structs

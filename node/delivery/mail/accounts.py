@@ -1,7 +1,5 @@
 """Account emails: invitations, password resets and notices of account changes. See `content.py` for the invariants of all emails."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from deskraft.node.delivery.localization import Language, length

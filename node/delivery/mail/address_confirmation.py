@@ -13,8 +13,6 @@ A "This was not me" link contains the user id, the hash of the mailbox (`statema
 MAC. It therefore does not reveal the address in logs or browser histories, and only the email's recipient has it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import re

@@ -1,7 +1,5 @@
 """Emails to the holder of a fixed desk."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import NamedTuple
 

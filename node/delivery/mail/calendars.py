@@ -4,8 +4,6 @@ A series is shown as it is when the email is sent, so a late or repeated email c
 An attendee's email also omits dates more than 30 days ago, because their lists of attendees are deleted.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """The sentences that say what has changed in a meeting or a series, for its owner and its attendees alike."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict, replace

@@ -10,8 +10,6 @@ Invariants:
 - No value contains a line break or another control character, because names are user input and end up in headers.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 Emails over the limit become dead letters, which an administrator can see. The counts are not replicated: a new leader starts from zero.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from deskraft.node.delivery.transports import Delivery

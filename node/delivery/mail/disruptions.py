@@ -4,8 +4,6 @@ They describe the hours and seats as they are when the email is written, so a cl
 meanwhile is not named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from itertools import groupby

@@ -10,8 +10,6 @@ does not attend are excluded, and each occurrence that differs from the pattern 
 or omits it to cancel the whole series (3.2.5). It never has a second `VEVENT`, because Outlook reads only the first.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

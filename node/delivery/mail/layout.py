@@ -4,8 +4,6 @@ The HTML uses only tables and inline styles, which all mail programs show. It ha
 part of the message. Every text is escaped here, so a user's text never becomes markup.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from html import escape
 

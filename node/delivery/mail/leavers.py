@@ -1,7 +1,5 @@
 """The email that tells an administrator whose desks will be freed because their memberships have ended."""
 
-from __future__ import annotations
-
 from datetime import date
 from heapq import nlargest
 from typing import NamedTuple

@@ -7,8 +7,6 @@ is cancelled only when the last of these ways ends, and an update lists the date
 a mailbox has a calendar part, which covers all the changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

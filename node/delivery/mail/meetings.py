@@ -4,8 +4,6 @@ A guest's address is not confirmed, so a guest's email names no attendees. It na
 that user in, because anyone could register under a misleading name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -5,8 +5,6 @@ noon UTC on the first of the next month, when it has ended in nearly all time zo
 notifies each subscriber once (`statemachine.delivery.notifications.rules.announce_reports`).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import UTC, datetime
 

@@ -8,8 +8,6 @@ Every unused day of the rule takes a line of the message. So a date that is more
 date stands for the next day after its neighbour, and the message's size does not depend on how far away that date is.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence

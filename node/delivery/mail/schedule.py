@@ -3,8 +3,6 @@
 For example: "Every Thursday, 10:00–10:30, from 4 February until 9 September 2027 (Berlin time). 11 February is in Oak."
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from datetime import date

@@ -7,8 +7,6 @@ A series from before rules version 4, or with a rule that Outlook cannot import,
 iTIP message has only one `UID`, so each change to it gets its own email.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

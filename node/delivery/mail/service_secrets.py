@@ -1,7 +1,5 @@
 """The email to administrators about service accounts' secrets that a former administrator made."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from deskraft.node.delivery.mail.content import Fact, MailContent, plain

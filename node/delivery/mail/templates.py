@@ -3,8 +3,6 @@
 Each placeholder is replaced once, with plain text, so a seat's name cannot inject another placeholder or HTML.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """The English and Russian texts of booking emails, for desks and for rooms."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from deskraft.node.delivery.localization import Language

@@ -27,19 +27,15 @@ can drop the duplicate.
 transport does not catch is logged and counts as `Retry`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.event_log import INDEX_STRIDE
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
-
-if TYPE_CHECKING:
-    from deskraft.node.archive.reader import ArchiveReader
+lazy from deskraft.node.archive.reader import ArchiveReader
 
 # The time limit of a delivery attempt, after which it is cancelled and retried later.
 DELIVERY_SECONDS = 10.0

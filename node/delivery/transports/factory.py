@@ -1,7 +1,5 @@
 """Builds the transports that cluster.yml configures for this node."""
 
-from __future__ import annotations
-
 from deskraft.node.config.delivery import OutboxConfig
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.transports import DELIVERY_SECONDS, SinkTransport

@@ -14,15 +14,18 @@
 nats-py is an optional dependency (`deskraft[nats]`), imported only when this transport is used.
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib.util
 import logging
 import ssl
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
+lazy from nats import errors
+lazy from nats.aio.client import Client
+lazy from nats.js import JetStreamContext
+lazy from nats.js.api import StorageType, StreamConfig, StreamInfo
+lazy from nats.js.errors import APIError, NotFoundError
 
 from deskraft.node.config.delivery import Nats, NatsTls
 from deskraft.node.config.yaml_source import ConfigValueError
@@ -30,11 +33,6 @@ from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Res
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
-
-if TYPE_CHECKING:
-    from nats.aio.client import Client
-    from nats.js import JetStreamContext
-    from nats.js.api import StreamConfig, StreamInfo
 
 CONNECT_SECONDS = 4.0  # The total time limit for trying all servers and checking the stream.
 ACKNOWLEDGE_SECONDS = 4.0
@@ -95,9 +93,6 @@ class NatsTransport:
 
     async def deliver(self, delivery: Delivery) -> Result:
         """Publish the event and wait for the stream's acknowledgement."""
-        from nats import errors
-        from nats.js.errors import APIError
-
         kind = str(delivery.cloud["type"]).removeprefix(TYPE_PREFIX)
         # A security record has the same id as its event, so it needs another prefix to avoid being dropped as a duplicate.
         source = self._cluster + "/security" * (delivery.sink.kind == "security-broker")
@@ -143,9 +138,6 @@ class NatsTransport:
             return await self._connect()
 
     async def _connect(self) -> tuple[Client, JetStreamContext]:
-        from nats import errors
-        from nats.aio.client import Client
-
         client = Client()
         connect_errors: list[str] = []
         try:
@@ -192,8 +184,6 @@ class NatsTransport:
 
     async def _verify(self, stream: JetStreamContext) -> None:
         """Check that the stream exists and is suitable, creating it if it is missing. Raise _AwayError otherwise."""
-        from nats.js.errors import APIError, NotFoundError
-
         config = self._config
         try:
             try:
@@ -208,8 +198,6 @@ class NatsTransport:
             raise _AwayError(f"stream {config.stream} {why}")
 
     def _wanted(self) -> StreamConfig:
-        from nats.js.api import StorageType, StreamConfig
-
         return StreamConfig(
             name=self._config.stream,
             description="Events of Deskraft",
@@ -240,8 +228,6 @@ class NatsTransport:
 
 
 async def _closed(client: Client) -> None:
-    from nats import errors
-
     try:
         async with asyncio.timeout(CLOSE_SECONDS):
             await client.close()

@@ -6,8 +6,6 @@ again; its `tag` makes it replace the first copy. A device that is gone (404, 41
 page registers it again.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 import msgspec

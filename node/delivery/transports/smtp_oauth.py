@@ -1,7 +1,5 @@
 """Access tokens for SMTP's XOAUTH2, by the client credentials grant (RFC 6749, 4.4)."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

@@ -16,8 +16,6 @@ Invariants:
 - A URL is parsed once, with the HTTP client's own parser, so the check and the client cannot disagree about its host.
 """
 
-from __future__ import annotations
-
 import errno
 import ipaddress
 import re

@@ -12,8 +12,6 @@
   the hosts that the operator allows by name.
 """
 
-from __future__ import annotations
-
 import asyncio
 import email.utils
 import re

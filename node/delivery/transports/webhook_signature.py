@@ -10,8 +10,6 @@ removed from the secret file, its data key is used instead (`node.config.data_ke
 report the error until the endpoint's secret is rotated.
 """
 
-from __future__ import annotations
-
 import base64
 import hmac
 import re

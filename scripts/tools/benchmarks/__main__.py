@@ -1,7 +1,5 @@
 """Run the selected benchmark cases one after another in a temporary folder, and print the results."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

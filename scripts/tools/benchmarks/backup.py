@@ -1,7 +1,5 @@
 """Waits for the file of a scheduled backup."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 It prints its port and serves until standard input is closed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 

@@ -6,8 +6,6 @@ Raw HTTP goes through the real server and application to an in-memory replica. S
 applying the command are counted, but Raft, the journal, the kernel and C code are not. Unlike CPU time, the counts are repeatable.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

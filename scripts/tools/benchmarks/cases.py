@@ -5,8 +5,6 @@ eighth booked) serves the reads, `arena` (20 seats) the comparison's check for d
 uncontended bookings, each slot once. Every write carries an Idempotency-Key, as with the client library.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta

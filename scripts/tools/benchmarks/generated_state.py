@@ -1,7 +1,5 @@
 """Writes a changed state into the data directory of a stopped member, without a log, through the production snapshot code."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -10,8 +10,6 @@ If the connection breaks, or the response is 429 or 503 and the case allows that
 the same idempotency key, as the client library does. Latency runs from the first attempt to the final response.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

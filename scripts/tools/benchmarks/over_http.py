@@ -1,7 +1,5 @@
 """Runs the HTTP benchmark cases: starts nodes, logs in users, applies load, audits the bookings and measures the cost per request."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from array import array

@@ -4,8 +4,6 @@ The ledger records every confirmed booking. The audit reads the bookings back fr
 ledger: no confirmed booking may be missing or changed, and no seat may be booked twice.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 Nodes are started the same way as by `scripts/run`. All processes are signalled only by pid, and exit when this process exits.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil

@@ -1,7 +1,5 @@
 """Formats the benchmark report: result tables, targets and the final verdict."""
 
-from __future__ import annotations
-
 import os
 import platform
 from collections.abc import Sequence

@@ -7,8 +7,6 @@ Both are counted now, by `bytecode_counter.py`, with the same Python and librari
 to hide a loss, and small losses cannot add up from release to release.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os
@@ -19,7 +17,7 @@ import zipfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-RELEASE = "0.6.0"
+RELEASE = "0.12.0"
 WHEEL = ROOT / "tests" / "fixtures" / RELEASE / f"deskraft-{RELEASE}-py3-none-any.whl"
 MAX_RATIO = 1.03
 MIN_BYTECODES = (

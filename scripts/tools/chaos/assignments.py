@@ -1,7 +1,5 @@
 """Fixed-desk races during a chaos run: each day is released, then reclaimed and booked concurrently. At most one of the two may succeed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager

@@ -13,8 +13,6 @@ booking is a violation.
 `scripts.tools.chaos.service` checks availability.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random
@@ -193,7 +191,7 @@ class Auditor(HttpWorker):
         only, self._urls = self._urls, {node: self._urls[node]}
         try:
             number = self.workload.history.begin(self.name, ReadUser(self.user_id))
-            seen = await self.list()
+            seen = await self.read_bookings()
             if seen is None:
                 return None
             self._complete(number, frozenset(seen[1]), seen[0])

@@ -6,8 +6,6 @@ use the client **library**, configured with all nodes and its default deadline, 
 that a user would have seen.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import time
@@ -177,7 +175,7 @@ class HttpWorker(Worker):
         }
         return response.index, taken
 
-    async def list(self) -> tuple[int, list[Listed]] | None:
+    async def read_bookings(self) -> tuple[int, list[Listed]] | None:
         found: list[Listed] = []
         path, index = "/history?limit=200", 0
         while True:
@@ -395,7 +393,7 @@ class LibraryWorker(Worker):
         }
         return self.client.last_receipt[0], taken
 
-    async def list(self) -> tuple[int, list[Listed]] | None:
+    async def read_bookings(self) -> tuple[int, list[Listed]] | None:
         with suppress(DeskraftError), self._counted("list", write=False):
             await self.client.bookings_page(when="upcoming")
         # The result is not checked: the library does not expose whether its pages come from the same log index.

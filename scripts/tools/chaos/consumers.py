@@ -8,8 +8,6 @@
 - Every acknowledged booking and cancellation must have an event, and every event must refer to an existing booking.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -1,7 +1,5 @@
 """The order of a run's faults. Independent draws would leave out some kinds even in a long run."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Collection, Sequence
 

@@ -1,18 +1,13 @@
 """Injects a run's faults at random intervals, and explains which kinds were left out."""
 
-from __future__ import annotations
-
 import asyncio
 import time
-from typing import TYPE_CHECKING
 
 from deskraft.client.errors import DeskraftError
 from scripts.tools.chaos.deck import Deck
 from scripts.tools.chaos.faults import FAULTS, Nemesis
 from scripts.tools.chaos.faults.testbed import FaultSetupError
-
-if TYPE_CHECKING:
-    from scripts.tools.chaos.runner import Plan
+lazy from scripts.tools.chaos.runner import Plan
 
 OVERLAP_SHARE = 0.3  # The probability that a fault begins while the previous one is still active.
 NO_TURN = "the run ended before its turn"

@@ -3,8 +3,6 @@
 Each node has its turn. The faulty node comes last, because its restart ends most faults.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

@@ -8,8 +8,6 @@ Everything is inside the private namespace that `live_apart` creates for this pr
 changed nor reachable, and nothing remains after this process exits, even if it is killed.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import shutil

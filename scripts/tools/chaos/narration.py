@@ -1,7 +1,5 @@
 """Prints what happens during a run."""
 
-from __future__ import annotations
-
 import time
 
 

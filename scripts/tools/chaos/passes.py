@@ -3,8 +3,6 @@
 Whatever the outcome of each request, the final balance must match the bookings.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

@@ -5,8 +5,6 @@ linearizable read on one node, retried with the same idempotency key until it su
 share the machine with the members, so the measurements include delays from a busy machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import random

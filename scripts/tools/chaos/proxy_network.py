@@ -8,8 +8,6 @@ late, or never if the connection breaks meanwhile. Bytes are never reordered wit
 messages arise only from reconnects.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator

@@ -8,8 +8,6 @@
 `./scripts/chaos --draw` regenerates the marked blocks of the document, and `tests/docs` fails if they are out of date.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Saves and loads a history as JSON Lines, so that it can be rechecked. Each line is one operation of `scripts.tools.checkers.history`."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Iterable

@@ -6,8 +6,6 @@ use the same limits, because the limits are rules of the replicated state. The m
 rules, to match the tools that connect to them as a peer (`faults/absence.py`).
 """
 
-from __future__ import annotations
-
 import json
 import runpy
 import sys

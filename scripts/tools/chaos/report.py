@@ -1,20 +1,16 @@
 """The self-contained report of a chaos run: verdict, chart and figures."""
 
-from __future__ import annotations
-
 import base64
 import html
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from scripts.tools.chaos import timeline_chart
 from scripts.tools.chaos.faults import FAULTS
 from scripts.tools.chaos.service import percent
 from scripts.tools.chaos.verdict import Verdict
-
-if TYPE_CHECKING:
-    from scripts.tools.chaos.runner import Outcome
+lazy from scripts.tools.chaos.runner import Outcome
 
 STYLE = """
 :root { color-scheme: light; --ink: #1d2733; --quiet: #6b7785; --line: #dfe4ea; --good: #2f7d4f; --bad: #c0392b }

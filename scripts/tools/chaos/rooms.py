@@ -3,8 +3,6 @@
 The room requires a gap between meetings, so at most one of the two may succeed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections import Counter

@@ -5,8 +5,6 @@ so a seed reproduces a similar run, not an identical one. `history.jsonl` record
 `--judge FILE` rechecks it without a cluster.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

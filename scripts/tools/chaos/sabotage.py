@@ -5,8 +5,6 @@ The defects verify that the checkers can detect real bugs. Each breaks one guara
 make the chaos run in `test_sabotage` fail, or its row of `--requirements` in `test_requirements`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

@@ -7,8 +7,6 @@ Latency is only reported here. These clients wait for each response, and share s
 `./scripts/chaos --requirements` and `./scripts/bench --check` judge latency at a fixed rate.
 """
 
-from __future__ import annotations
-
 import math
 import statistics
 from bisect import bisect_left

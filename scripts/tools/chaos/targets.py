@@ -14,8 +14,6 @@ and measures the time from the fault to the response:
 Results are stored as JSON, and `--table FILE…` renders them side by side as Markdown.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

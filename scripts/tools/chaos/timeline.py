@@ -1,7 +1,5 @@
 """What happened when in a run on real processes: the calls, the faults and the nodes' roles. Times are monotonic seconds."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gc

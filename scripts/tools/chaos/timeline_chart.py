@@ -6,8 +6,6 @@ shows the member's faults above it. The bottom row shows the recovery time after
 received, and availability.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 import statistics
@@ -15,7 +13,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import matplotlib as mpl
 
@@ -31,9 +29,7 @@ from scripts.tools.chaos.faults.nemesis import ABUSES
 from scripts.tools.chaos.requirements.table import HEADS, P99_MS, PASSED, Row
 from scripts.tools.chaos.timeline import RoleSample, Timeline
 from scripts.tools.chaos.verdict import Verdict
-
-if TYPE_CHECKING:
-    from scripts.tools.chaos.runner import Outcome
+lazy from scripts.tools.chaos.runner import Outcome
 
 INK, QUIET, LINE, GOOD, BAD = "#1d2733", "#6b7785", "#dfe4ea", "#2f7d4f", "#c0392b"
 ANSWERED, MEDIAN, SLOW = "#7fa8d1", "#1d2733", "#e08e45"

@@ -1,7 +1,5 @@
 """The verdict of a run on real processes. Violations are kept by kind, so that lost data is never confused with slow answers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

@@ -4,8 +4,6 @@ Each delivery is written to the file before it is acknowledged, so killing the p
 unacknowledged one is sent again. Like a real receiver, it occasionally responds slowly or with 503.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

@@ -6,8 +6,6 @@ day advances every few seconds and clients switch accounts every few hundred ope
 history small enough for the linearizability search.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import math
@@ -265,7 +263,7 @@ class Worker:
     async def _list(self) -> None:
         self.choose_floor()
         number = self.workload.history.begin(self.name, ReadUser(self.user_id), self.sent)
-        seen = await self.list()
+        seen = await self.read_bookings()
         if seen is not None:
             index, lines = seen
             self._complete(number, frozenset(lines), index)
@@ -298,7 +296,7 @@ class Worker:
         """Return the response's log index and the taken slots of each seat, or None if the read failed."""
         raise NotImplementedError
 
-    async def list(self) -> tuple[int, list[Listed]] | None:
+    async def read_bookings(self) -> tuple[int, list[Listed]] | None:
         """Return the response's log index and all of this user's bookings, or None if there is no result to check."""
         raise NotImplementedError
 

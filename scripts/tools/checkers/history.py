@@ -9,8 +9,6 @@ after its invocation, or never.
 A history contains only what clients observed. A booking whose response was lost has no id (`Book.booking` is empty) until a list shows it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace

@@ -15,8 +15,6 @@ counts as a failure. A **violation** includes the smallest non-linearizable hist
 that still fails) and its longest valid partial order.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Hashable, Iterator, Sequence

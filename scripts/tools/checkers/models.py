@@ -10,8 +10,6 @@ operation with an unknown outcome has its normal effect. States are immutable va
 reads, and rejections that do not depend on the modelled state (opening hours, time, sessions).
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple, Protocol
 

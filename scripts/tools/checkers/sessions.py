@@ -16,8 +16,6 @@ with an unknown outcome may have touched are ignored.
 Unlike the search in `linearizability`, these checks are fast. They are also the only checks of stale reads.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 

@@ -8,8 +8,6 @@ Acknowledged bookings are recorded in `Arena.acknowledged`. Afterwards `Arena.au
 unchanged, that no other booking exists, that no seat is double-booked, and that all state digests are equal.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import uuid

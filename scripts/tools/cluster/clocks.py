@@ -4,8 +4,6 @@ Each node imports a `sitecustomize` module from the test's directory, which adds
 Timers and elections use the monotonic clock and are not affected.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from datetime import datetime, timedelta

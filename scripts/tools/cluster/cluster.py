@@ -11,8 +11,6 @@ signalled only by pid. All of them are killed when the context exits, and by the
         await cluster.wait_until_equal()
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -17,8 +17,6 @@ single request, for the operations that end sessions or delete accounts.
 The seed determines everything except the cluster's timing. `scripts/conformance` runs this module as a longer campaign.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

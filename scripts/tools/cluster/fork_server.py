@@ -3,8 +3,6 @@
 It runs as a script, also in the environment of an earlier release, so it imports nothing from `scripts`.
 """
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import importlib

@@ -13,8 +13,6 @@ includes `REAL_HASHING`. And the leader polls its periodic tasks more often, so 
 instead of seconds into a test.
 """
 
-from __future__ import annotations
-
 import atexit
 import hashlib
 import itertools

@@ -3,8 +3,6 @@
 Chaos runs check that other clients are answered meanwhile, and the benchmark `writes` checks how fast.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """A minimal event stream client, cheap enough to hold thousands of streams in one process for benchmarks and chaos runs."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import resource

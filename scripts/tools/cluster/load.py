@@ -4,8 +4,6 @@ Each request is retried on another node with the same key until its response is 
 `Load.check` then verifies that the nodes' state matches all responses.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import sys

@@ -5,8 +5,6 @@ same idempotency key on successive nodes until the response is final, as docs/in
 TimeoutError if that takes too long.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

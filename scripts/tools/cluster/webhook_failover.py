@@ -4,8 +4,6 @@ At the end the deliveries, deduplicated by event id, are compared with the event
 no uncommitted event may have arrived, and each booking's events must have arrived in log order.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """A sample event of every type, for tests and for the examples in the generated reference."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged, VisibilityNarrowed
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing

@@ -3,8 +3,6 @@
 Sent messages queue in `wire`. `run` delivers all of them; a test that needs a specific order calls `deliver`. No call waits in real time.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -3,8 +3,6 @@
 Tests always wait for a condition, with a timeout.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A test driver that runs the outbox on a single state machine, with scripted sinks and virtual time."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

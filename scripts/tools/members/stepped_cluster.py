@@ -1,7 +1,5 @@
 """A cluster with a manual clock and on-demand message delivery; the base class for directed tests and scenarios."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from deskraft.node.raft import engine

@@ -4,8 +4,6 @@
 demand in `SteppedMember` (directed tests, scenarios), and after random delays in the simulator's `SimNode`.
 """
 
-from __future__ import annotations
-
 import random
 from abc import abstractmethod
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """A small state machine fixture for tests: one space, an administrator, two users, and a clock that the test advances."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.security_log.model import Origin
 from deskraft.statemachine.accounts.sessions.model import OpenSession

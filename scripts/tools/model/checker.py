@@ -1,7 +1,5 @@
 """Checks the invariants of a state by brute force, sharing no code with the state machine."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
 

@@ -5,8 +5,6 @@ rejected by the first check, so the corpus consists of logs recorded from the st
 Each seed mutates fields in one log, advances time, and adds commands from other logs.
 """
 
-from __future__ import annotations
-
 import random
 from collections import defaultdict
 from contextlib import suppress

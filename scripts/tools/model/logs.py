@@ -1,7 +1,5 @@
 """Hypothesis strategies for random logs, with so few users, seats and ids that commands often conflict."""
 
-from __future__ import annotations
-
 import itertools
 from functools import cache
 

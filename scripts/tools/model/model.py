@@ -3,8 +3,6 @@
 It shares only the command types with the state machine. It returns result codes, which must match the state machine's for any random log.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from deskraft.statemachine.accounts.registration.model import RegisterUser

@@ -1,7 +1,5 @@
 """Checks the invariants of prepaid passes in any state, sharing no arithmetic with the state machine."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from deskraft.statemachine.booking.bookings.model import LIVE

@@ -3,8 +3,6 @@
 Each check takes a log and a state machine factory, applies the log, and returns a list of violations. An empty list is a pass.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Checks the invariants of meetings. It assumes that room capacities and gaps were set before the rooms were booked."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from deskraft.statemachine.booking.bookings.model import LIVE

@@ -5,8 +5,6 @@ trip. That includes empty containers, because rules test whether a key exists. E
 compared, so new tables are covered automatically. The attributes that may differ are listed here with the reason.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from itertools import chain
 from operator import attrgetter

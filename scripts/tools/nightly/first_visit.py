@@ -7,8 +7,6 @@ demand; machine-independent figures (requests, bytes, layout shift) are tested i
 them to `docs/results/first-visit.json`. The exit status is 0 if all goals are met.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -13,8 +13,6 @@ examples:
   ./scripts/mutants node/raft/proposals.py --only ProposalQueue.take_batch
 """
 
-from __future__ import annotations
-
 import argparse
 import ctypes
 import math

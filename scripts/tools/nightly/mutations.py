@@ -5,8 +5,6 @@ no file is changed. The mutation operators are the classical ones (Offutt et al.
 mutant operators", 1996), plus statement deletion, which imitates a common maintenance error.
 """
 
-from __future__ import annotations
-
 import ast
 import gc
 import inspect

@@ -5,8 +5,6 @@ completion, and the open-ended parts share the remaining time. One seed determin
 `build/nightly`: a directory for each run and a line in `runs.jsonl` (`--record FILE` appends that line to another file too).
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -4,8 +4,6 @@ The first tier runs as an ordinary user, in an export without `.git`, with no gi
 far time zone. The exit status is that of `./scripts/test`, or 2 if these conditions cannot be set up.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Plays a cluster's whole life on loopback, then builds the package and the image, and plays the runbook in separate Linux namespaces."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import platform

@@ -1,7 +1,5 @@
 """Tests `deploy/docker` without a container daemon: buildah builds the Dockerfile, and bubblewrap runs the Compose file's services."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

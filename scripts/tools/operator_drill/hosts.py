@@ -4,8 +4,6 @@ The hosts run in the drill's own mount, PID and network namespaces, so nothing o
 drill's loopback interface, and their disks are small tmpfs mounts.
 """
 
-from __future__ import annotations
-
 import secrets
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """For each runbook page: the setup before its commands run, and the checks afterwards."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Simulates the operator who types the runbook's commands, and a user whose bookings must survive them."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

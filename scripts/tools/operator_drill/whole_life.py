@@ -3,8 +3,6 @@
 A host is a folder, so this part of the drill needs neither root nor containers.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Record or check the logs that pin the released rules."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

@@ -4,8 +4,6 @@ Many tests set the version directly. A candidate starts at version 1, as every c
 are appended to existing entries, because commands refer to earlier changes by their index and position.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterator, Set
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Verifies that the recordings pin the released rules: they cover the state machine, and detect every forced version branch."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from deskraft.statemachine import gates

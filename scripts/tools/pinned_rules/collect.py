@@ -5,8 +5,6 @@
 The plugin imports nothing from `scripts`, so it also runs in the checkout of an earlier release, whose tests know that release's rules.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import zlib

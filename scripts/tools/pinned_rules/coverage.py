@@ -1,7 +1,5 @@
 """Accumulates the code that recordings execute, and the forced version branches that they detect."""
 
-from __future__ import annotations
-
 from scripts.tools.pinned_rules.probes import Probes, Side
 from scripts.tools.pinned_rules.replay import Recording, first_difference
 

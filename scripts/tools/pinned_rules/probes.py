@@ -4,8 +4,6 @@ Recording asks of many thousand logs whether each reaches new code. coverage.py 
 replay, so a probe here is one `set.add`. The files on disk stay as they are.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterable, Iterator, Sequence

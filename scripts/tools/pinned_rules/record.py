@@ -1,7 +1,5 @@
 """Selects the logs that pin a release's rules, and records their traces with that release's wheel."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -3,8 +3,6 @@
 This module also runs against the wheel of every release (`traces_of_release`), so it may use only what all releases have.
 """
 
-from __future__ import annotations
-
 import lzma
 import os
 import subprocess

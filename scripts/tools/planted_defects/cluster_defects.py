@@ -1,7 +1,5 @@
 """Planted defects for simulated clusters, one per function. Defects of the Raft library mimic its stock behaviour closely."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Collection
 from typing import Any

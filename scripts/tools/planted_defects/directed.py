@@ -4,8 +4,6 @@ Each scenario must pass with `guarded=True`, and must raise with `guarded=False`
 Similar scenarios live in the ordinary test suite; the table of controls lists them as `Elsewhere`.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import random

@@ -1,7 +1,5 @@
 """Simulator settings for planted defects, each limited to the faults that expose one class of defects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from scripts.tools.simulator.settings import PATIENCE

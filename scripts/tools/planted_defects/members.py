@@ -3,8 +3,6 @@
 Most scenarios end by checking that no two members committed different entries at one index, or that no acknowledged write is lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 import pytest

@@ -1,7 +1,5 @@
 """Planted defects in the outbox, one per function, for simulations in which leaders crash and sinks fail."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.delivery.sink_scheduler import SinkScheduler

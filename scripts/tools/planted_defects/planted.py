@@ -4,8 +4,6 @@ The defects are implemented in `cluster_defects`, `rules`, `product_defects`, `o
 states how its defect must be detected.
 """
 
-from __future__ import annotations
-
 from scripts.tools.planted_defects.planted_archive import ARCHIVE
 from scripts.tools.planted_defects.planted_engine import ENGINE
 from scripts.tools.planted_defects.planted_outbox import OUTBOX

@@ -1,7 +1,5 @@
 """Planted defects in the booking archive, for simulations in which bookings are archived within seconds."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import msgspec

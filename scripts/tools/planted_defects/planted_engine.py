@@ -1,7 +1,5 @@
 """Defects observed in the Raft library, reintroduced as faithfully as possible."""
 
-from __future__ import annotations
-
 from scripts.tools.model import properties
 from scripts.tools.planted_defects import cluster_defects, directed, kinds, members, rules
 from scripts.tools.planted_defects.registry import Control, Directed, Elsewhere, InLogs, InWorld

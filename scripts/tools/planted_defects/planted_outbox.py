@@ -1,7 +1,5 @@
 """Negative controls for the outbox's delivery guarantees; the `outbox` module implements the defects."""
 
-from __future__ import annotations
-
 from scripts.tools.planted_defects import outbox
 from scripts.tools.planted_defects.outbox import hurried
 from scripts.tools.planted_defects.registry import Control, InWorld

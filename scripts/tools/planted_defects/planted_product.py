@@ -1,7 +1,5 @@
 """Negative controls for the product's guarantees, run with the simulated users of `scripts.tools.simulator.workloads.product`."""
 
-from __future__ import annotations
-
 from scripts.tools.planted_defects import product_defects
 from scripts.tools.planted_defects.product_defects import busy
 from scripts.tools.planted_defects.registry import Control, Directed, InWorld

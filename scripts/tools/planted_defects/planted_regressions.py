@@ -1,7 +1,5 @@
 """Negative controls that reintroduce fixed defects."""
 
-from __future__ import annotations
-
 from scripts.tools.planted_defects import cluster_defects, kinds, regressions
 from scripts.tools.planted_defects.registry import Control, Directed, Elsewhere, InWorld
 

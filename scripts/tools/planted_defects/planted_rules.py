@@ -1,7 +1,5 @@
 """Negative controls for the design's invariants; each uses a state machine or a member that violates one invariant."""
 
-from __future__ import annotations
-
 from scripts.tools.model import properties
 from scripts.tools.planted_defects import cluster_defects, directed, kinds, rules
 from scripts.tools.planted_defects.registry import Control, Directed, InLogs, InWorld

@@ -13,8 +13,6 @@ A defect is detected in one of four ways:
 - `Elsewhere`: a test elsewhere in the suite, with a parameter that disables the safeguard.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

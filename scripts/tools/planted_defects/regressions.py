@@ -1,7 +1,5 @@
 """Scenarios that reintroduce fixed Deskraft bugs, to verify that the checks would detect them again."""
 
-from __future__ import annotations
-
 import contextlib
 import random
 

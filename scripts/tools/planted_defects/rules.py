@@ -1,7 +1,5 @@
 """Defective state machines, each of which violates one invariant."""
 
-from __future__ import annotations
-
 import msgspec
 
 from deskraft.statemachine.booking.bookings.alternatives import Finder

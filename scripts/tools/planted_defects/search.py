@@ -7,8 +7,6 @@ A seed reproduces a run only while the code that consumes its random numbers is 
 simulator, a defect's test falls back to its budget of seeds, which is slow and may find none. This search goes beyond the budget.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import sys

@@ -1,7 +1,5 @@
 """Generates the HTTP API reference pages: endpoints, JSON types and error codes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from functools import cache

@@ -3,8 +3,6 @@
 It avoids click's help formatter, whose output depends on the terminal width and the click version.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """Generates a table of all state machine commands and their `@rule` traits, so that they can be reviewed in one place."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 

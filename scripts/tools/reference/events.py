@@ -1,7 +1,5 @@
 """Generates the event reference: a sample of every event type, encoded as consumers receive it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

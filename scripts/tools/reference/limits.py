@@ -1,7 +1,5 @@
 """Generates the reference of limits and timeouts from numeric constants and their comments."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

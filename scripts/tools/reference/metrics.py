@@ -1,7 +1,5 @@
 """Generates the metrics reference from the `HELP` and `TYPE` lines of a node that runs in this process."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import tempfile

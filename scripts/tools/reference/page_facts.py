@@ -1,7 +1,5 @@
 """Generates the page's copies of the server's limits and lists, so that each of them is declared only in Python."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import get_args

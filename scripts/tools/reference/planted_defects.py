@@ -1,7 +1,5 @@
 """Generates the page that lists the planted defects and the pinned seeds that expose them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from scripts.tools.planted_defects.planted import SECTIONS

@@ -1,13 +1,12 @@
 """Generates the Python client reference from the signatures and docstrings of `AsyncClient`, which the blocking client wraps."""
 
-from __future__ import annotations
-
 import dataclasses
 import inspect
 import re
 import sys
+from annotationlib import Format
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, get_type_hints
 
 import msgspec
 
@@ -34,20 +33,25 @@ def namespaces() -> dict[str, type]:
     """Return the classes of the client's namespaces, such as `client.people`, by property name."""
     blocking = public_members(Client)
     return {
-        name: vars(sys.modules[AsyncClient.__module__])[_returned(member.fget)]
+        name: get_type_hints(member.fget)["return"]
         for name, member in public_members(AsyncClient).items()
         if isinstance(member, property) and _returned(blocking[name].fget).startswith("Blocking")
     }
 
 
+def _signature(function: Any) -> inspect.Signature:
+    """Return the signature with its annotations as the source spells them."""
+    return inspect.signature(function, annotation_format=Format.STRING)
+
+
 def _returned(function: Any) -> str:
-    return str(inspect.signature(function).return_annotation)
+    return str(_signature(function).return_annotation)
 
 
 def _parameters(function: Callable[..., Any]) -> str:
     """Format the function's parameters as in the source, with evaluated defaults. Python's own rendering varies by version."""
     words: list[str] = []
-    for parameter in list(inspect.signature(function).parameters.values())[1:]:
+    for parameter in list(_signature(function).parameters.values())[1:]:
         stars = {"VAR_POSITIONAL": "*", "VAR_KEYWORD": "**"}.get(parameter.kind.name, "")
         if parameter.kind is parameter.KEYWORD_ONLY and not any(word.startswith("*") for word in words):
             words.append("*")
@@ -106,7 +110,7 @@ def _calls(prefix: str, members: dict[str, Any], types: _Types) -> Iterator[str]
 
 
 def _fields(cls: Any) -> list[str]:
-    annotations = inspect.get_annotations(cls)
+    annotations = inspect.get_annotations(cls, format=Format.STRING)
     if not issubclass(cls, msgspec.Struct):
         defaults = {
             field.name: field.default_factory() if callable(field.default_factory) else field.default

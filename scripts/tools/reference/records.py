@@ -1,7 +1,5 @@
 """Generates the reference of stored and transmitted structures: tables, commands, peer messages and their nested records."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Literal, get_args, get_origin, get_type_hints

@@ -1,7 +1,5 @@
 """Generates the page that shows which account event revokes which kind of access."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import batched
 

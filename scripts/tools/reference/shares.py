@@ -4,8 +4,6 @@
 name, and any other `MAX_…` as `module.NAME`, with enough of the module path to be unique.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import chain

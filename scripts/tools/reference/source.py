@@ -1,7 +1,5 @@
 """Finds definitions in the product's source by name, so that moving a module does not break a page."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import re

@@ -4,8 +4,6 @@ Much of a recording differs from run to run. Random ids are replaced by repeatab
 runs still refer to one another. A line that differs from the stored line only in a `VOLATILE` value stays as it is stored.
 """
 
-from __future__ import annotations
-
 import difflib
 import hashlib
 import re

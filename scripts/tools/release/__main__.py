@@ -1,7 +1,5 @@
 """`./scripts/release`: sets the version, freezes the rules, and records the release's compatibility fixtures."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import logging

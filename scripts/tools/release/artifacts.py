@@ -1,7 +1,5 @@
 """Builds the published files of a release: wheel, Debian package, bill of materials, audit report, and their signed checksums."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 `python -m scripts.tools.release.checksums` adds the checksums of new files and never changes an existing checksum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from hashlib import sha256
 from pathlib import Path

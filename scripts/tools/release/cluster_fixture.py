@@ -5,8 +5,6 @@ reads. On restart the nodes' clocks are set back to the time of the recording, s
 later date.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sysconfig

@@ -3,8 +3,6 @@
 The package targets the distribution, architecture and Python of the machine that builds it.
 """
 
-from __future__ import annotations
-
 import os
 import platform
 import shutil

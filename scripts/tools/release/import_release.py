@@ -1,7 +1,5 @@
 """Imports an earlier release into the same process as the current code, as a separate set of modules."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from functools import cache
@@ -35,16 +33,26 @@ def load(source: Path) -> Older:
     ours = {name: sys.modules.pop(name) for name in list(sys.modules) if _is_of_package(name)}
     sys.path.insert(0, str(source))
     try:
-        return Older(
+        older = Older(
             importlib.import_module(f"{PACKAGE}.statemachine.state"),
             importlib.import_module(f"{PACKAGE}.statemachine.versions"),
             importlib.import_module(f"{PACKAGE}.node.storage.data_directory"),
         )
+        _resolve_lazy_names()
+        return older
     finally:
         sys.path.remove(str(source))
         for name in filter(_is_of_package, list(sys.modules)):
             _set_aside(sys.modules.pop(name), f"{name}@{source}")
         sys.modules.update(ours)
+
+
+def _resolve_lazy_names() -> None:
+    """Resolve the lazy imports of the release's rules now. Later they would find the working tree's modules."""
+    for name, module in list(sys.modules.items()):
+        if name.startswith(f"{PACKAGE}.statemachine."):
+            for attribute in list(vars(module)):
+                getattr(module, attribute)
 
 
 def _set_aside(module: ModuleType, name: str) -> None:

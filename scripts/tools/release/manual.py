@@ -1,7 +1,5 @@
 """Records the user documents of a release. They define which programs the next release must keep working."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from scripts.tools.release import fixtures

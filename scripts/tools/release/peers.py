@@ -4,8 +4,6 @@ The recording has all traffic to and from one follower, including handshakes and
 release receives the same messages at the same times, and must reach the same state.
 """
 
-from __future__ import annotations
-
 from hashlib import blake2b
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Extra requests for a release's recorded session. They run after those of docs/reference/samples.md and reuse their users."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Builds the wheel from the working tree, and installs wheels into isolated virtual environments."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

@@ -5,8 +5,6 @@ one line for each. `--sentences` prints the syntax reference for README.md. `--u
 that differ from the actual ones; review the diff before you commit it.
 """
 
-from __future__ import annotations
-
 import sys
 
 from scripts.tools.scenarios import clients, expectations, operators, steps

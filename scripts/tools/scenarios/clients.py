@@ -1,7 +1,5 @@
 """Scenario steps for clients and operators: bookings, reads, leadership transfer, limits, clock skew and memory corruption."""
 
-from __future__ import annotations
-
 from deskraft.node.raft import command_costs, engine, proposals, proposer
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft.core import Core

@@ -3,8 +3,6 @@
 A scenario must fail when its safeguard is disabled; otherwise it does not test that safeguard.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from deskraft.node.raft import messages as m

@@ -1,7 +1,5 @@
 """The conditions that follow `expect` and `run until` in a scenario. Each returns whether it holds, and the actual state."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from deskraft.node.raft import messages as m

@@ -1,9 +1,6 @@
 """The cluster member used in scenarios: a `SteppedMember` with deterministic timers that reports results to the `World`."""
 
-from __future__ import annotations
-
 import random
-from typing import TYPE_CHECKING
 
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
@@ -14,9 +11,7 @@ from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.statemachine.state import State
 from scripts.tools.members.stepped_cluster import Packet
 from scripts.tools.members.virtual import SteppedMember, ViolationError
-
-if TYPE_CHECKING:
-    from scripts.tools.scenarios.world import World
+lazy from scripts.tools.scenarios.world import World
 
 
 class Patience(random.Random):

@@ -1,7 +1,5 @@
 """Scenario steps and expectations for cluster membership: joining, membership changes and lost disks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from deskraft.node.raft import membership_changes

@@ -14,8 +14,6 @@ expectation reports the expected and actual values side by side, with the file, 
 latest messages. `update` rewrites the expected tables and `expect n1 log …` lines with the actual values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

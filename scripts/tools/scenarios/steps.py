@@ -1,7 +1,5 @@
 """Scenario steps that control time, messages, connections, processes and disks. Client steps are in `clients.py`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from deskraft.node import snapshot_transfer

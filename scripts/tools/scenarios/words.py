@@ -1,7 +1,5 @@
 """The scenario vocabulary: names of message kinds, and text formatting for log entries, configurations and member tables."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from deskraft.node.raft import messages as m

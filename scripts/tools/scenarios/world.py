@@ -5,8 +5,6 @@ turn, `World.check` verifies the safety invariants: one leader per term, immutab
 index.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable

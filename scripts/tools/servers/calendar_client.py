@@ -4,8 +4,6 @@ It shares no code with Deskraft, and raises AssertionError for a message that vi
 Local times are resolved with the message's own `VTIMEZONE`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo

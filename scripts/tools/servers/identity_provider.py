@@ -1,7 +1,5 @@
 """An OpenID Connect provider with fault injection, for tests, chaos runs and benchmarks."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import hashlib

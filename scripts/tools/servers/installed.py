@@ -4,8 +4,6 @@ A test whose program is missing or unusable is skipped with the reason. In the p
 run cannot skip it unnoticed.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """An in-process SMTP server (aiosmtpd) with STARTTLS, TLS and AUTH. It records messages and refuses them on demand."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import warnings

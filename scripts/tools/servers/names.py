@@ -5,8 +5,6 @@ of any other name waits for the name server until the resolver gives up, after t
 a private mount namespace, so the machine's own configuration does not change.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

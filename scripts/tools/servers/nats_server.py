@@ -1,7 +1,5 @@
 """Runs a real `nats-server` (Debian's package) with JetStream on a free port. It can be restarted with the same data."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import socket

@@ -15,8 +15,6 @@ It shares no code with Deskraft, expands rules and time zones itself, and raises
 | A message needs a higher `SEQUENCE` than the last one. | RFC 5546, 2.1.5, without the tie-break by `DTSTAMP` |
 """
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from datetime import UTC, date, datetime, timedelta

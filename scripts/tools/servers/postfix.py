@@ -4,8 +4,6 @@ It listens on loopback only, makes no DNS query, and has no SMTP client, so it c
 arrive in one Maildir. Postfix starts only as root.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import pwd

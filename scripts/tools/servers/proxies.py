@@ -1,7 +1,5 @@
 """Runs the configurations in `deploy/proxy` on loopback, each with its real proxy server."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """A webhook receiver with scripted responses. It records the requests."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager

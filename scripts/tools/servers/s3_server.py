@@ -3,8 +3,6 @@
 Debian has no such server, so it is taken from the PATH, or else installed from conda-forge into `build`.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Runs a real rsyslogd on loopback, which writes the parsed fields of each message to a file."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import AsyncIterator

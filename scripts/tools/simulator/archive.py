@@ -5,13 +5,10 @@ bookings are archived. Clients and checkers read both the live state and the arc
 rows; the SQLite index is not simulated. Faults crash members at the archive's failpoints, and delete or corrupt its files.
 """
 
-from __future__ import annotations
-
 import random
 from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from itertools import count
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -33,9 +30,7 @@ from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import archive_points
 from scripts.tools.simulator.nemesis.rare_failpoints import leave_segment_behind
 from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, FIRST_DAY, Operation
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 ARCHIVES_SOON = {
     "deskraft.statemachine.limits.ARCHIVE_AFTER_MS": 1_400,

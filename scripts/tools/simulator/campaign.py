@@ -5,8 +5,6 @@ file (`record.py`). A failing seed is rerun with a recorder and reported with a 
 command that reproduces it. `--minimise` removes the faults that are not needed to reproduce the failure.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import multiprocessing

@@ -5,8 +5,6 @@ The small bars below it are faults. The red line marks the violation, and the re
 involved.
 """
 
-from __future__ import annotations
-
 import re
 from html import escape
 from typing import NamedTuple

@@ -4,10 +4,7 @@ Each term has one leader, members agree on committed entries and on the digest a
 linearizable read is stale, no seat is double-booked, and log time does not run ahead of true time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING
 
 from deskraft.node.raft.log import operations
 from deskraft.node.raft.membership import ENTRY_PREFIX, Configuration, decode_entry
@@ -19,12 +16,10 @@ from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import EPOCH_MS, ViolationError
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.simulator.member import SimNode
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.clients import Operation
-    from scripts.tools.simulator.workloads.product import Product
-    from scripts.tools.simulator.workloads.sso import Visitors
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.workloads.clients import Operation
+lazy from scripts.tools.simulator.workloads.product import Product
+lazy from scripts.tools.simulator.workloads.sso import Visitors
+lazy from scripts.tools.simulator.world import World
 
 MAX_AHEAD_MS = 1_000
 

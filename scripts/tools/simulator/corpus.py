@@ -5,8 +5,6 @@ The file first lists seeds that recently exposed a defect, then a range of seeds
 SEED` adds a failing seed to the corpus.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

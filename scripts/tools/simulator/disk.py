@@ -20,8 +20,6 @@ Fault switches:
 - `Failpoints`: the process dies at a named call site in the production code (see `failpoints`).
 """
 
-from __future__ import annotations
-
 import errno
 import random
 from sys import _getframe

@@ -5,11 +5,9 @@ saturated. Each entry blocks the loop in proportion to its `Applied.work`: the m
 are delayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from deskraft.node.asyncio_driver import FOLLOWER_TICK_SECONDS, IDLE_TICK_SECONDS, TICK_SECONDS
 from deskraft.node.raft.core import Core
@@ -18,9 +16,7 @@ from deskraft.node.runtime.keepalive import Keepalive
 from deskraft.node.runtime.linger import Linger
 from deskraft.statemachine.state import Applied
 from scripts.tools.simulator.member import SimCore, SimNode
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 RESTS_SOON = {
     "deskraft.node.runtime.keepalive.REST_AFTER_SECONDS": 0.15

@@ -5,8 +5,6 @@ name. Omitting a fault therefore does not shift the random numbers of the disks,
 `minimise` shrink a fault plan.
 """
 
-from __future__ import annotations
-
 import hashlib
 import heapq
 import random

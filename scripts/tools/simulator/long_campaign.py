@@ -1,7 +1,5 @@
 """The rules of `./scripts/simulate --long`, the campaign that every release needs."""
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

@@ -6,14 +6,12 @@ including background sequences. The process can crash between any two work items
 pending; a disk call may also hang forever.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from deskraft.node.errors import FailStopError, OtherProgramError, StorageError
 from deskraft.node.pipeline import OnJournal, OnThread, Pause, Pipeline, Sequence, Work
@@ -32,10 +30,7 @@ from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import ViolationError, VirtualMember, initial_configuration
 from scripts.tools.simulator.disk import SimDisk, SimulatedCrashError
 from scripts.tools.simulator.nemesis import rare_failpoints
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
-
+lazy from scripts.tools.simulator.world import World
 
 TICK_SECONDS = 0.06
 

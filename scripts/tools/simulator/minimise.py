@@ -6,8 +6,6 @@ is 1-minimal: no single fault can be removed. Each source of randomness has its 
 other random numbers, although the run may still unfold differently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from itertools import batched, pairwise
 from typing import Protocol

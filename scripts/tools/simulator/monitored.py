@@ -1,7 +1,5 @@
 """A simulated cluster whose nodes run the production health checks, so that a test can read the verdict and act on it."""
 
-from __future__ import annotations
-
 from itertools import count
 from typing import Any
 

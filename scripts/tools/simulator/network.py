@@ -17,11 +17,8 @@ A link with a `bandwidth` carries each frame in packets, and its receiver is tol
 modelled.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from functools import partial
-from typing import TYPE_CHECKING
 
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft.membership import Introduction
@@ -29,9 +26,7 @@ from deskraft.node.transport.connection import MAX_UNSENT_BYTES as PRODUCTION_UN
 from deskraft.node.transport.handshake import NONCE_BYTES, Dialler, LinkError, Listener, Party
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 RECONNECT_SECONDS = (0.001, 0.15)
 USUAL_DELAY_SECONDS = (0.0002, 0.004)

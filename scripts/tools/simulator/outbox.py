@@ -9,10 +9,6 @@ Sinks fail for a few seconds at a time, and an event fails only on its first att
 fault-free phase.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox
 from deskraft.node.delivery.sink_scheduler import MAX_AHEAD, MAX_WIDTH
@@ -28,9 +24,7 @@ from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 POLL_SECONDS = 0.1
 # The backoff cap for an offline sink; production's minute would outlast the fault-free phase.

@@ -6,8 +6,6 @@ time and resumed with the same command. A failed seed is rerun.
 A change to the simulated code, or to the simulator and its checks, starts a new campaign in the same file.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tomllib

@@ -4,18 +4,13 @@ A recorder only observes, so it does not change the run. A campaign runs without
 report a violation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from heapq import merge
-from typing import TYPE_CHECKING
 
 from deskraft.node.raft import messages as m
 from scripts.tools.simulator.nemesis.plan import Fault
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.world import World
 
 COMMITS_TOGETHER_SECONDS = 0.1
 DOWN = "down"

@@ -1,7 +1,5 @@
 """The report of a run: verdict, reproduction command, fault plan, last steps and chart."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from scripts.tools.simulator.chart import draw

@@ -1,7 +1,5 @@
 """Simulation jobs and their results: runs one seed to completion, in this process or in a worker process."""
 
-from __future__ import annotations
-
 import re
 import time
 import traceback

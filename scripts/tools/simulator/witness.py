@@ -4,13 +4,10 @@ The history contains only what a client can observe: each request, its timing, i
 Any violation found in it would therefore also be visible over HTTP.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections import Counter
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Outcome
@@ -20,9 +17,7 @@ from scripts.tools.checkers.history import Answer, Book, Level, Listed, Operatio
 from scripts.tools.checkers.linearizability import check_history
 from scripts.tools.checkers.sessions import check_sessions
 from scripts.tools.members.virtual import ViolationError
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 
 class Witness:

@@ -31,8 +31,6 @@ The simulator's modules:
 `World` connects these parts: members reach the clock, the network, the checker and the settings through it.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The command and the event of the audit log."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

@@ -13,8 +13,6 @@ actor who floods the log evicts only their own. Overlong texts are truncated: an
 still shows the action but not the name. Callers must keep names out of `detail`, too.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit.model import ActNoted, NoteAct
 from deskraft.statemachine.accounts.audit.store import AuditRecord
 from deskraft.statemachine.booking.bookings.model import Booking

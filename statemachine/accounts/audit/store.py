@@ -1,7 +1,5 @@
 """Storage for the audit log. `statemachine/accounts/audit/rules.py` decides which actions are recorded."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Iterable, Iterator

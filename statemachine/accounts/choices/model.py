@@ -1,7 +1,5 @@
 """Records, commands and the event for user preferences: favourites, deputies, visibility, colleagues and push devices."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.record import Record

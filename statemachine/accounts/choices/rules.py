@@ -11,8 +11,6 @@ set a default for new accounts, and a space can forbid sharing (`SpaceRules.anon
 (`statemachine/delivery/notifications/bursts.py`). Users see their followers.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import asdict, replace
 
 from deskraft.statemachine import gates

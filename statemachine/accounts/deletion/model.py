@@ -1,7 +1,5 @@
 """Records, the command and the event for deleting accounts, by an administrator or after long inactivity."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

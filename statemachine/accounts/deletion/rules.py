@@ -5,8 +5,6 @@ sweep that finds the account unused. An account is erased at least LAPSE_NOTICE_
 long outage or an old backup never erases an account without warning.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.deletion.model import (
     AccountLapsing,
     DeleteAccount,

@@ -4,8 +4,6 @@ A booking is after the last day by the date in its own space. The account is val
 membership as a whole ends when its last day has ended in all of them.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

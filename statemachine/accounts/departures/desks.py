@@ -3,8 +3,6 @@
 Meetings stay, for a hand-over.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.departures import dates

@@ -3,8 +3,6 @@
 Earlier rules revoked the roles after an administrator's last day, so only the audit log still has them.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.departures.rules import DEPARTURE_WORK

@@ -1,7 +1,5 @@
 """The end of a membership: records, commands and events. Dates are ordinals."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.record import Record

@@ -10,8 +10,6 @@ back the staff roles. A later day that an administrator had set then holds again
 of a staff list about the leaver waits for an answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Storage for the last days of memberships. Contains no business rules."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.departures.model import Departure

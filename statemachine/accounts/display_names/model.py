@@ -1,7 +1,5 @@
 """The command that sets a display name."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

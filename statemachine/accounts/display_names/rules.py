@@ -1,7 +1,5 @@
 """Rules for display names. A display name is optional and not unique. It is shown only where the login is, and erased with the login."""
 
-from __future__ import annotations
-
 from msgspec import structs
 
 from deskraft.statemachine.accounts.audit import rules as audit

@@ -9,8 +9,6 @@ concurrent guesses, on any nodes, gain no speed. Passkeys and recovery codes can
 guessing cannot lock their owner out.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.factors.model import (

@@ -1,7 +1,5 @@
 """Records, commands and events for second factors."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.accounts.sessions.model import FactorProof

@@ -1,7 +1,5 @@
 """The rules of second factors: enrolment, step-up, log-in by a passkey, the policy, and an administrator's reset."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import validation

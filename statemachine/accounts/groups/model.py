@@ -1,7 +1,5 @@
 """Groups of users: records, commands and events."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

@@ -5,8 +5,6 @@ the account. A group that a space's rules refer to cannot be removed: its reserv
 none.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.groups.model import (
     ChangeGroup,

@@ -1,7 +1,5 @@
 """Backoff after failed log-ins: records, command and event."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

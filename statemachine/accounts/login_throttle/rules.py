@@ -17,9 +17,7 @@ rates are in `docs/operating/sign-in.md`. All times are log time.
 **Bounded.** MAX_FAILURE_ROWS keys are kept; a new key evicts the least recently used. A key expires PURGE_MS after its last failure.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns, LoginFailures, LogInsFailed
 from deskraft.statemachine.limits import MAX_FAILURE_ROWS, MAX_ID_CHARS, MAX_KEYS_COUNTED
@@ -27,9 +25,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.expiry_queue import expired_keys
-
-if TYPE_CHECKING:
-    from deskraft.statemachine.store.tables import ApplyContext, Tables
+lazy from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 PURGE_MS = 3600 * 1000
 MAX_COUNT = 1_000  # A key's failure count stops here; every delay reaches its cap long before.

@@ -4,8 +4,6 @@ says what to do.
 A link to an address that only the list vouches for would let the list's token take over an account.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.password_recovery.model import Advice
 from deskraft.statemachine.delivery.address_consent.rules import has_declined

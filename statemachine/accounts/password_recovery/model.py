@@ -1,7 +1,5 @@
 """The record, commands and events for resetting a password by email, or with an operator's code."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.statemachine.record import Record
 

@@ -1,7 +1,5 @@
 """Personal invitations: the commands. Their record is an `Invitation` with a `user_id`."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.statemachine.record import Record
 

@@ -8,8 +8,6 @@ An emailed link proves access to the mailbox, so using it confirms the address, 
 an administrator hands over directly does not.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

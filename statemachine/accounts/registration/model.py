@@ -1,7 +1,5 @@
 """Records, commands and events for the registration policy and invitations."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.accounts.choices.model import ShownTo

@@ -4,8 +4,6 @@
 part of the state machine's rules, so the cells of a released version must not change.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from functools import cache
 

@@ -4,8 +4,6 @@ The work for one user is bounded by the limits on a user's sessions, tokens, fee
 streams are not in the state: each node closes the streams whose session or rights have changed (`api/delivery/events/hub.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The records, commands (tags 200 and 201) and event of the security log."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import Meta

@@ -12,8 +12,6 @@ SECURITY_LOG_DAYS. The day's further records go to `overflow`, and records that 
 **Hash chains.** A record's hash covers the hash and time of the previous record in its chain, and a salted hash of its origin.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import sha256
 from typing import Any, NamedTuple

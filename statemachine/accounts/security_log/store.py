@@ -1,7 +1,5 @@
 """Storage for the security log. `statemachine/accounts/security_log/rules.py` decides what is recorded, and in which chain."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from operator import attrgetter
 from typing import get_args

@@ -5,8 +5,6 @@ that backups go on, but none can unblock its maker. The work is bounded by MAX_S
 MAX_TOKENS_PER_USER.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.addresses import has_left

@@ -1,7 +1,5 @@
 """Service accounts: records and commands."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.users.model import Role
 from deskraft.statemachine.record import Record
 

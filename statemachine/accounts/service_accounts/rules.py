@@ -3,8 +3,6 @@
 Otherwise they are ordinary users: roles, groups, limits, the front desk and blocking work as they do for people.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import validation
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.registration.model import UserRegistered

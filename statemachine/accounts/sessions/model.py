@@ -1,7 +1,5 @@
 """Records, commands and events for sessions: log-in, refresh and log-out."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.record import Record

@@ -5,8 +5,6 @@ exceptions. Reusing an old refresh token ends its session, because the token mus
 wrong second-factor code is counted.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.factors import checks as factor_checks
 from deskraft.statemachine.accounts.sessions.model import (

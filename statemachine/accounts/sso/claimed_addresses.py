@@ -4,8 +4,6 @@ Only an address that the provider itself marks as verified is a proof. One of a 
 sign.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

@@ -1,7 +1,5 @@
 """A dry run of `rules.log_in`: predicts the result for a set of claims without changing the state."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from deskraft.statemachine.accounts.sso import rules

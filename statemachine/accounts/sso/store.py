@@ -1,7 +1,5 @@
 """Storage for identity providers and linked identities. Contains no business rules."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 
 from deskraft.statemachine.accounts.sso.model import Applicant, LinkedIdentity, ProviderSession, UsedFlow

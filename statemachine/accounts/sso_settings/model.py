@@ -1,7 +1,5 @@
 """The settings of identity providers: records and commands."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.record import Record

@@ -4,8 +4,6 @@ A subject is unique only within its issuer, so a provider's issuer cannot be cha
 is a provider, and an administrator who can log in without that provider.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The record, commands and events of access tokens."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.record import Record
 

@@ -11,8 +11,6 @@ everywhere", account erasure.
 **Attribution.** The audit log (`AuditRecord.token`) and the event feed (`TokenActed`) both record which token was used for an action.
 """
 
-from __future__ import annotations
-
 from msgspec import structs
 
 from deskraft.statemachine import gates

@@ -5,8 +5,6 @@ first (`invitations.queue`). Neither email waits for the rate limit, which would
 attendee without the meeting for hours.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.bookings.model import Booking

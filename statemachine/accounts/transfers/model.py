@@ -1,7 +1,5 @@
 """The command that hands one account's bookings and entitlements over to another account."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

@@ -7,8 +7,6 @@ What was imported as paid stays paid. If the receiver's passes cannot pay for th
 3. The receiver. What their balances lack is not covered.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.bookings.model import Booking

@@ -1,7 +1,5 @@
 """How a hand-over paid for a booking before rules version 12. Only those versions run this."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.bookings.model import Booking

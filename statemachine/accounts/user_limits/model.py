@@ -1,7 +1,5 @@
 """The records, command and event for per-user booking limits."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.spaces.model import Policy
 

@@ -3,8 +3,6 @@
 An administrator sets all of a user's limits at once. They are enforced in `booking/decision.py`, and deleted with the account.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnLimits, SetLimits
 from deskraft.statemachine.accounts.users import rules as users

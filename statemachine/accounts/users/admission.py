@@ -3,8 +3,6 @@
 Only the names of such accounts appear in emails to strangers.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import Admission
 from deskraft.statemachine.store.tables import Tables

@@ -4,8 +4,6 @@ These records are booking histories and pass ledger lines. The work is derived f
 also covers accounts that were erased before version 4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """Records, commands and events for user accounts: passwords, roles, blocks and erasure."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.record import Record

@@ -4,8 +4,6 @@ The administrator's list of affected bookings shows each booking at its requeste
 Their owners are notified if the booking reverts to the approved time.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """Bookings that staff has to approve: records, command and events."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.record import Record
 

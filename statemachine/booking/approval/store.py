@@ -1,7 +1,5 @@
 """Storage for pending approval requests and their deadlines. It contains no business rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from deskraft.statemachine.booking.approval.model import OpenRequest

@@ -1,7 +1,5 @@
 """Conversion of an assignment's local dates to time cells, and arithmetic on date ranges."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from itertools import pairwise
 from operator import itemgetter

@@ -5,8 +5,6 @@ Sets of dates are bitmaps in which bit 0 is today, so that testing one desk cost
 closed dates.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from itertools import pairwise

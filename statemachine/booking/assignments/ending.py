@@ -1,7 +1,5 @@
 """Ends fixed-desk assignments, and updates them when their seat, space or holder changes. Other features' rules call this module."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

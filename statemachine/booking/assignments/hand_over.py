@@ -1,7 +1,5 @@
 """Gives fixed desks to another user. The days before today stay with the earlier holder."""
 
-from __future__ import annotations
-
 from collections import Counter
 from hashlib import blake2s
 

@@ -1,7 +1,5 @@
 """Validates the rows of a fixed-desk import. An import never changes a booking: a row that conflicts with a booking is refused."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from deskraft.statemachine.booking.assignments import admission

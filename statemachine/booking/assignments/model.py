@@ -1,7 +1,5 @@
 """Fixed desks: records, commands and events. Dates are local to the space, as ordinals (`date.toordinal`)."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.limits import MAX_CELL

@@ -9,8 +9,6 @@ An assignment ends when its seat or space is retired or its holder is erased (`e
 assignment, unless the membership has ended (`accounts/departures`).
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit

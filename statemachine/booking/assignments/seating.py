@@ -3,8 +3,6 @@
 The desk does not count while the holder cannot use it, because it is out of service or has a booking that was kept.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking

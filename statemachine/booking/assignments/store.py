@@ -3,8 +3,6 @@
 Ended assignments are kept for the front desk and for reports on past days.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections.abc import Iterator, Sequence
 

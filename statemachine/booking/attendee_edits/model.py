@@ -1,7 +1,5 @@
 """Additions to and removals from an attendee list: record and command."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
 from deskraft.statemachine.record import Record
 

@@ -1,7 +1,5 @@
 """Adds people to meetings and removes people from them. Each meeting keeps the rest of its own list."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

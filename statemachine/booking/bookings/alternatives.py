@@ -6,8 +6,6 @@ Both searches are bounded. The first covers the same seat within a few days, and
 once as one bitmap. The second covers a limited number of neighbouring seats at the same time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from itertools import islice

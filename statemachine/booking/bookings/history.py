@@ -6,8 +6,6 @@ except the original revision. Any other first change adds two steps: the previou
 Rules read the steps, for example, to see whether the user has checked in.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, HistoryEntryKind

@@ -4,8 +4,6 @@ This is a cache: it is not in snapshots, and its contents may differ between nod
 recomputed one.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.bookings.model import Booking
 
 USERS_CACHED = 4_096

@@ -1,7 +1,5 @@
 """Storage for bookings, their histories and notes, with indexes by user, user and day, seat and series."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from operator import attrgetter

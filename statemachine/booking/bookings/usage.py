@@ -3,8 +3,6 @@
 The value is derived from the record, not stored.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from deskraft.statemachine.record import CELL_MS

@@ -1,7 +1,5 @@
 """Check-in and no-shows: records, commands and events."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.record import Record
 

@@ -1,7 +1,5 @@
 """When a booking without a check-in becomes a no-show. The check-in timer and the front desk share these rules."""
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking import deadlines, lost_time

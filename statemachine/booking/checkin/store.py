@@ -1,7 +1,5 @@
 """Storage for pending check-ins and their deadlines. It contains no business rules."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
 from deskraft.statemachine.record import CELL_MS

@@ -1,7 +1,5 @@
 """Releases and restores a stay's earlier parts (`stays.py`) with its booking: a no-show used no seat."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

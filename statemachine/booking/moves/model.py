@@ -1,7 +1,5 @@
 """Moving a booking, and ending it early: commands and event."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from msgspec.structs import replace

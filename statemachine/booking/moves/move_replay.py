@@ -1,7 +1,5 @@
 """Moving a booking in rules versions 1 and 2. This code is frozen, so that old logs replay unchanged."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users.model import GUEST
 from deskraft.statemachine.booking import policies

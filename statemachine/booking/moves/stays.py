@@ -6,8 +6,6 @@ keeps its id, its check-in, its attendees and the payment for the whole stay. It
 limits and reports count the stay once.
 """
 
-from __future__ import annotations
-
 from hashlib import blake2s
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Validates the seat and time to which a booking moves, as `bookings/placement.py` does for a new booking."""
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.held_places import nearest_held, only_gives_back

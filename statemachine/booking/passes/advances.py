@@ -5,8 +5,6 @@ advances when it begins (`Transaction.begin_month`). An advance that no month ha
 is *not covered* (`debts.py`).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from operator import attrgetter
 

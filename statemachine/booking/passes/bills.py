@@ -3,8 +3,6 @@
 `principles.py` has the rules that they apply.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Pass charging in rules versions 3 and 4. It is frozen, so that old logs replay unchanged; `bills.py` and `settlement.py` have the current rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

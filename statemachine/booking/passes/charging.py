@@ -8,8 +8,6 @@ A request is charged when it is made. A pending change is charged for both its a
 longer time in hours, so that neither approving nor declining it needs another pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from heapq import nsmallest
 

@@ -3,8 +3,6 @@
 Passes, Month's end, the previews and a booking's terms all ask here.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from itertools import chain

@@ -1,7 +1,5 @@
 """Set operations on dues, the time ranges that a booking must pay for. Two dues overlap if they share a cell in the same space."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Passes: records, commands and their event. Amounts are days or minutes, depending on the unit (`units.py`)."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from msgspec.structs import replace

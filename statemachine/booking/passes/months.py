@@ -4,8 +4,6 @@ A later month takes part in charging as a lot that is marked `drawn`. No balance
 account's advance for the booked date, and refunding it lowers the advance (`advances.py`).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

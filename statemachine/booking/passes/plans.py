@@ -4,8 +4,6 @@
 its timer or a booking reads the account first, and no booking is refused while thousands of timers are still waiting.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from msgspec.structs import replace

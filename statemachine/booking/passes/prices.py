@@ -5,8 +5,6 @@ The policy of the booking's owner, or the seat's zone, can require passes. Guest
 pays for their own booking, even if another user makes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cached_property, lru_cache
 

@@ -4,8 +4,6 @@ The principles that depend on the passes themselves are `settlement.never_pay_tw
 `refunds.keep_usable`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from msgspec.structs import replace

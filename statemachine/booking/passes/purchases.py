@@ -1,7 +1,5 @@
 """Chooses the lots that pay for a booking, from the balances of its user and the user's groups."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

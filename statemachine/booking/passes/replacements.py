@@ -3,8 +3,6 @@
 Nothing marks such a booking. It has no dues for that time, so an early repair changes nothing.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.model import Booking

@@ -1,7 +1,5 @@
 """Applies erasure and retention periods to the pass ledger. Lines keep their amounts, but lose the user, booking, space and date."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The rules for granting, correcting, renewing and expiring passes. `charging.py` handles spending them on bookings."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

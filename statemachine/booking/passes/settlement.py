@@ -4,8 +4,6 @@ Passes are taken first from the booking's own payment, then from what its user h
 from a balance (`purchases.py`). Passes that the booking no longer needs are refunded (`refunds.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

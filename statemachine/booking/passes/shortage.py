@@ -1,7 +1,5 @@
 """Finds out why a user's passes cannot pay for a date, where there is more to say than that they are used up."""
 
-from __future__ import annotations
-
 from itertools import chain, islice
 
 from deskraft.statemachine.accounts.addresses import has_left

@@ -1,7 +1,5 @@
 """Storage for pass accounts, booking payments and the ledger. It contains no business rules."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import OrderedDict
 from collections.abc import Iterable, Sequence

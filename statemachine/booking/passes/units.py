@@ -1,7 +1,5 @@
 """The units of passes. Other modules ask a unit for its traits instead of comparing its name."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 Unit = Literal["day", "room_hour", "desk_hour"]

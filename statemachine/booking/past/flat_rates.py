@@ -1,7 +1,5 @@
 """Decides whether a user's terms and a space's pricing make a flat rate."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.past.model import NO_TERMS, GroupPricing, Pricing, Terms

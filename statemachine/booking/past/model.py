@@ -2,8 +2,6 @@
 since then.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.spaces.model import Hours, SpecialDays
 

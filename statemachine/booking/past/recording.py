@@ -7,8 +7,6 @@ A space that was never booked is still being set up, so its earlier hours and se
 time zone is, because the westernmost space dates all sales.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 It contains no business rules.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Hashable, Sequence
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """The record of an unfinished search for the bookings whose flat rate has begun or ended."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.past.model import NO_PRICING, NO_TERMS, Pricing, Terms
 from deskraft.statemachine.record import Record
 

@@ -4,8 +4,6 @@ A review runs from the newest booking to the oldest. If the archive removes book
 some are examined twice, and none is missed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

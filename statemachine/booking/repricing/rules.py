@@ -1,7 +1,5 @@
 """The new price of a marked booking, and the timer that settles it at the booking's start."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import NOBODY

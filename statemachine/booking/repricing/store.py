@@ -1,7 +1,5 @@
 """Storage for unfinished reviews. The marks that they set are in `BookingStore.to_reprice`."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.repricing.model import FlatRateReview
 from deskraft.statemachine.store.timers import REVIEW_DUE, Timers
 

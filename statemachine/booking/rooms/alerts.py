@@ -3,8 +3,6 @@
 A member is reminded at the lead time in their own settings. Guests have no settings and rely on their calendars for reminders.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
 from deskraft.statemachine.booking.rooms.invitations import QUEUE_WORK, count_email, queue_alert

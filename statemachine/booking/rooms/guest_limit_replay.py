@@ -3,8 +3,6 @@
 This code is frozen, so that old logs replay unchanged.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.rooms.guest_limits import MAIL_WORK, sender_key
 from deskraft.statemachine.booking.rooms.model import Attendee

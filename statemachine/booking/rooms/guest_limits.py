@@ -5,8 +5,6 @@ and a series is one invitation. The per-sender and per-network limits count dist
 separate from those for confirmation codes, so that invitations cannot block a code or a password reset link.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import is_staff
 from deskraft.statemachine.delivery.address_consent import rules as address_consent

@@ -1,7 +1,5 @@
 """Imports the attendees of bookings. Guests are not emailed, because the invitation is not new; the list shows their email as withheld."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from deskraft.statemachine.booking.bookings.model import Booking

@@ -1,7 +1,5 @@
 """Storage for meeting emails that are waiting to be sent. It contains no business rules."""
 
-from __future__ import annotations
-
 from itertools import islice
 
 from deskraft.statemachine.booking.rooms.model import PendingInvitation

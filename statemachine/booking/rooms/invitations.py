@@ -11,8 +11,6 @@ sent causes no email.
 **Alerts** that a seat is unavailable are merged in the same way, per recipient and reason. They have no rate limit.
 """
 
-from __future__ import annotations
-
 import re
 from zlib import crc32
 

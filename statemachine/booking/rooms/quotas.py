@@ -8,8 +8,6 @@ organisers. The discount is capped at the limit itself, so that the lists stay b
 An import is done by an administrator, so its `organiser_id` is None and no share applies.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.limits import (
     ATTENDEE_SHARE,

@@ -1,7 +1,5 @@
 """Storage for meetings, with an index by attendee and usage counts by organiser."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 

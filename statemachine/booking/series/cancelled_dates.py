@@ -3,8 +3,6 @@
 Nobody is notified, because these dates are in no calendar. Applies from rules version 7 on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from msgspec.structs import replace

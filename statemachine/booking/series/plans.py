@@ -1,7 +1,5 @@
 """Stores what a series is planned to be, and reminds its owner before it runs out. Applies from rules version 5 on."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ Nothing that was true before the cancellation can prevent it, such as a notice p
 the booking was kept. What has changed since is checked.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import asdict, replace
 
 from deskraft.statemachine.accounts.departures.dates import outlasts_membership

@@ -1,7 +1,5 @@
 """The command that undoes a cancellation, and the records of what a cancellation has removed."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings.model import Alternative, BookSeat
 from deskraft.statemachine.booking.checkin.model import PendingCheckIn

@@ -3,8 +3,6 @@
 The booking was accepted once, perhaps as an exception. So a limit applies only if a booking made or moved since counts against it too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Cancels a booking at a person's request, and records what `exact.py` needs to undo that."""
 
-from __future__ import annotations
-
 from zlib import crc32
 
 from msgspec.structs import replace

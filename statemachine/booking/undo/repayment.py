@@ -3,8 +3,6 @@
 The booking takes back the very passes that it returned. Where those have been spent since, it pays with others.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.passes.model import Paid, Payment

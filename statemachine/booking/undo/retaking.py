@@ -1,7 +1,5 @@
 """Charges a refund again: from the balance that received it, or from the plan's month that it returned to."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.passes import months
 from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Paid, Payment
 from deskraft.statemachine.booking.passes.transaction import Transaction

@@ -4,8 +4,6 @@ The booking keeps its id, and so its texts, attendees, check-in, history and pla
 it returns as it was (`exact.py`). Otherwise its seat and time are decided, approved and charged as for a new booking.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users.model import GUEST

@@ -1,7 +1,5 @@
 """Storage for the cancellations that can still be undone exactly. It contains no business rules."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 
 from deskraft.statemachine.booking.undo.model import Placements, UndoRecord

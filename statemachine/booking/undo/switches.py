@@ -1,7 +1,5 @@
 """Gives a restored booking the passes that its refund had handed to other bookings (`refunds._exchange`), and returns theirs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Evicts the waitlist entries of blocked users when a full waitlist needs room for a new entry."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded, WaitlistEntry

@@ -1,7 +1,5 @@
 """Adapts the request of one waitlist entry to the current slots of its space. `refit.py` decides when to do so."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Sequence
 from operator import itemgetter

@@ -4,8 +4,6 @@ While a booking in the entry's way may still be released, the entry is *late*: i
 begins, and waits for the rest. A late promotion needs a check-in, and costs nothing without one.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking import deadlines

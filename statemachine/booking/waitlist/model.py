@@ -1,7 +1,5 @@
 """The waitlist: records, commands and events."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat

@@ -4,8 +4,6 @@ Overlapping entries are alternatives, of which the user wants one. A user who ha
 wait for a better one, but gets no late promotion.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.assignments import seating
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded, WaitlistEntry

@@ -5,8 +5,6 @@ change, so only the zone is checked for each seat. A verdict for a room is not r
 users' bookings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

@@ -15,8 +15,6 @@ entries: the change stores a `PendingRefit`, and the rechecks of the space's day
 trying it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 The declined seat is not offered to the entry again. After MAX_DECLINED_SEATS declines, only seats that need no approval are offered.
 """
 
-from __future__ import annotations
-
 from hashlib import blake2s
 from uuid import UUID
 

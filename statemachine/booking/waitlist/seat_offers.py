@@ -5,8 +5,6 @@ at which it could succeed. This is correct for two reasons. Nothing is freed dur
 entry that was refused a seat would be refused the other seats of that zone, until its user gets a booking.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from heapq import heappop, heappush
 

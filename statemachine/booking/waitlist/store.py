@@ -1,7 +1,5 @@
 """Storage for waitlist entries, their queues by space and day, and deferred waitlist work. It contains no business rules."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The backup schedule and the commands that change it. The leader takes the backups."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 # Matches an absolute path, or an S3 bucket with an optional prefix. The storage endpoint and credentials are not in the state.

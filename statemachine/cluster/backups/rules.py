@@ -1,7 +1,5 @@
 """The rule for setting the backup schedule, by administrators. Setting the current value is a no-op and is not audited."""
 
-from __future__ import annotations
-
 import re
 
 from deskraft.statemachine.accounts.audit import rules as audit

@@ -1,7 +1,5 @@
 """The bootstrap of a cluster: command and event."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.spaces.model import NewSpace
 

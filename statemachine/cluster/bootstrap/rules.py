@@ -1,7 +1,5 @@
 """The rule that creates a new cluster's administrator and its first spaces."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.cluster.bootstrap.model import BirthCluster, ClusterBorn

@@ -1,7 +1,5 @@
 """Records and commands for data keys and token signing keys. The state never holds a key in plaintext."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.accounts.sso_settings.model import Sealed

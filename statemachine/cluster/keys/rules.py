@@ -1,7 +1,5 @@
 """The rules of data keys and of the signing key ring. Nodes generate and encrypt the keys; log order decides which keys take effect."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """The record and command for giving up an archive segment as lost."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

@@ -1,7 +1,5 @@
 """The rule for giving up an archive segment as lost. The node, not the state machine, checks that no member has an intact copy."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment, LostRows

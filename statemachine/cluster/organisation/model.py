@@ -1,7 +1,5 @@
 """The organisation's name and logo, which emails and pages show, and the commands that change them."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.accounts.registration.model import RegistrationRule

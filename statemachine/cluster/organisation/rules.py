@@ -1,7 +1,5 @@
 """The rules for the organisation's name and logo, which administrators set. Setting the current values is a no-op and is not audited."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit

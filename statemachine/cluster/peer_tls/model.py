@@ -1,7 +1,5 @@
 """The command that makes TLS between nodes mandatory."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

@@ -1,7 +1,5 @@
 """The rule that makes peer TLS mandatory. The leader decides when that is safe: `node.transport.mesh`."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.cluster.flags import PEER_TLS

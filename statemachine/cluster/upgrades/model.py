@@ -1,7 +1,5 @@
 """The commands that raise or hold the cluster's rules version."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

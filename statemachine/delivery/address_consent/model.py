@@ -1,7 +1,5 @@
 """Limits on confirmation mails, and opt-outs: records and command."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

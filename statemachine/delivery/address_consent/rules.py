@@ -11,8 +11,6 @@ dots and a `+` suffix are ignored, as on most mail servers.
 Counters are never evicted before their day is over, or an attacker could flush them. At MAX_CODE_ROWS counters, no more codes are sent.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from hashlib import blake2b
 from typing import NamedTuple

@@ -5,8 +5,6 @@ nor a backup reveals the URL. The node that handles the request derives the secr
 key.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

@@ -4,8 +4,6 @@ Any user may create a feed of a space, which shows when seats are taken, like th
 names. Such a feed is audited, and stops showing names when its user is no longer staff (`api/delivery/calendars/routes.py`).
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.booking.policies import is_staff

@@ -1,7 +1,5 @@
 """Custom mail templates: the record, the command, and its event."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.delivery.notifications.model import Language

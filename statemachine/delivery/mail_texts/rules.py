@@ -1,7 +1,5 @@
 """The rule of custom mail templates: administrators set them for all spaces or for one, at most one per kind and language."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.delivery.mail_texts.model import MailTextSet, PutMailText
 from deskraft.statemachine.limits import MAX_MAIL_OPENING_CHARS, MAX_MAIL_SUBJECT_CHARS

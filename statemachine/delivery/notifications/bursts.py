@@ -9,8 +9,6 @@ meantime are not counted; if none remain, nothing is sent. **Applicants** of sin
 are announced likewise, to the administrators, who need not subscribe.
 """
 
-from __future__ import annotations
-
 from heapq import nsmallest
 
 from deskraft.statemachine import gates

@@ -1,7 +1,5 @@
 """What sending a code and proving an address change in a user's notification settings."""
 
-from __future__ import annotations
-
 from msgspec import structs
 
 from deskraft.statemachine import gates

@@ -1,7 +1,5 @@
 """Storage for notification settings, reminders, pending bursts and confirmation code limits. Contains no business rules."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """Chooses the dead letters to evict when a sink has more than MAX_DEAD_LETTERS."""
 
-from __future__ import annotations
-
 from collections import deque
 from heapq import heapify, heappop, heappush
 

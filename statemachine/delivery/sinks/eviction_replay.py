@@ -1,7 +1,5 @@
 """Eviction of dead letters before `gates.OUTBOX_SHARES`. Frozen, so that old logs replay unchanged; `eviction.py` has the current rule."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.limits import MAX_DEAD_LETTERS
 from deskraft.statemachine.store.tables import Tables
 

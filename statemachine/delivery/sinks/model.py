@@ -1,7 +1,5 @@
 """Sinks and webhooks: records, commands and event."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.record import Record

@@ -17,8 +17,6 @@ lost. It may redeliver the last few events (at-least-once delivery); an event's 
 The runner schedules deliveries and retries (`node/delivery/outbox.py`); the command carries the backoff and its jitter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Storage for the outbox: sinks, their pending retries and dead letters. Contains no business rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Records of undelivered events. They refer to the `Event` union, so they cannot be in `model.py`, which `protocol.py` imports."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.delivery.sinks.model import EventPosition
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.record import Record

@@ -3,8 +3,6 @@
 To add a table, declare it with `@table` in its feature's module, and name it in `_SNAPSHOT_ORDER`.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.snapshot.tables import (  # noqa: F401  # Importing a module declares its tables.
     accounts,
     archive,
@@ -40,5 +38,6 @@ _SNAPSHOT_ORDER = """
     to_reprice flat_rate_reviews past_zones
 """
 
-# A declared table that the order omits fails here, so that no snapshot can lack it.
-TABLES = {name: DECLARED[name] for name in sorted(DECLARED, key=_SNAPSHOT_ORDER.split().index)}
+# A table that is not imported, or that the order omits, fails here, so that no snapshot can lack it.
+TABLES = {name: DECLARED[name] for name in _SNAPSHOT_ORDER.split()}
+assert TABLES.keys() == DECLARED.keys(), f"_SNAPSHOT_ORDER omits {DECLARED.keys() - TABLES.keys()}"

@@ -1,7 +1,5 @@
 """The snapshot tables of users, their groups, limits and preferences, and registration."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.accounts.deletion.model import LapseSweep, UnusedAccount
 from deskraft.statemachine.accounts.departures.model import Departure

@@ -1,7 +1,5 @@
 """The snapshot tables of the archive's metadata."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from deskraft.statemachine.archive.store import ArchivedCount, ArchivedUsage, ArchiveMark, Positions

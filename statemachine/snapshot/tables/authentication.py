@@ -1,7 +1,5 @@
 """The snapshot tables of sessions, tokens, second factors, single sign-on and password recovery."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.factors.model import UserFactors
 from deskraft.statemachine.accounts.login_throttle.model import LoginFailures
 from deskraft.statemachine.accounts.password_recovery.model import PendingReset

@@ -1,7 +1,5 @@
 """The snapshot tables of bookings, series, check-ins, approvals, meetings and fixed desks."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking.approval.held_places import held_besides, occupy
 from deskraft.statemachine.booking.approval.model import OpenRequest

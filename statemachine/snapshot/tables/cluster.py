@@ -1,7 +1,5 @@
 """The snapshot tables of the cluster's settings and keys."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.cluster.flags import FLAGS
 from deskraft.statemachine.cluster.keys.model import DataKey, SigningKey

@@ -1,7 +1,5 @@
 """The snapshot tables of calendar feeds, sinks and notifications."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Declined
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.delivery.mail_texts.model import MailText

@@ -1,7 +1,5 @@
 """The snapshot tables of the audit log, the security log, the event feed and the cached outcomes."""
 
-from __future__ import annotations
-
 from itertools import chain
 from typing import Any
 

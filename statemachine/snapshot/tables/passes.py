@@ -1,7 +1,5 @@
 """The snapshot tables of passes and their ledger."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
 from deskraft.statemachine.booking.repricing.model import FlatRateReview
 from deskraft.statemachine.snapshot.frames import require

@@ -1,7 +1,5 @@
 """The snapshot tables of the earlier settings that reports need."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.past.model import PastOpening, PastPricing, PastSeat, PastTerms, PastZone
 from deskraft.statemachine.snapshot.frames import require

@@ -3,8 +3,6 @@
 A loader checks the invariants (no duplicate key, no row without its owner) and then calls the same method that the rules use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

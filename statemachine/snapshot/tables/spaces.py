@@ -1,7 +1,5 @@
 """The snapshot tables of spaces, their seats, rules, floor plans and time zones."""
 
-from __future__ import annotations
-
 from itertools import chain
 
 from deskraft.statemachine.snapshot.frames import require

@@ -1,7 +1,5 @@
 """The snapshot tables of the waitlist."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.booking.waitlist.model import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.snapshot.frames import require
 from deskraft.statemachine.snapshot.personal_data import NOT_PERSONAL, Erasure, PersonalData

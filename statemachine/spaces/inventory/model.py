@@ -1,7 +1,5 @@
 """Bulk changes of seats and deletion of seats and spaces: records, commands and events."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, SeatDetails, ZoneRenaming
 

@@ -6,8 +6,6 @@ limits. Favourites, calendar feeds, tokens and webhooks keep the id, which then 
 token or a webhook to all spaces.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates

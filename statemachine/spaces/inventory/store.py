@@ -1,7 +1,5 @@
 """Tracks the spaces and seats that were never booked. Only these can be deleted, because no history, archived or not, refers to them."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 
 from deskraft.statemachine.spaces.inventory.model import NeverBooked

@@ -4,8 +4,6 @@ A kiosk's key grants read-only access to seat availability. The state stores a h
 (`statemachine/delivery/calendars/model.py`).
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import Record
 
 

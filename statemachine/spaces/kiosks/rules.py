@@ -1,7 +1,5 @@
 """The rules of kiosks: a space's staff adds and removes them, and each action is audited."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.booking.policies import is_administrator, is_staff

@@ -4,8 +4,6 @@ The log and the snapshots contain the image itself, so every node has it. The no
 An image that does not fit into one command is stored in parts, so that no log entry or snapshot frame is large.
 """
 
-from __future__ import annotations
-
 from hashlib import blake2b
 from typing import Literal
 

@@ -4,8 +4,6 @@ Images are stored in the state and in every snapshot, so nodes need no separate 
 MAX_ALL_PICTURES_BYTES bound their total size.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.limits import (

@@ -7,8 +7,6 @@ Closed time is time that is open before the change and not after it. A day whose
 bookings keep their instants, so their holders must be notified of the new local time.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable
 from itertools import pairwise

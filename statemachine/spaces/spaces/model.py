@@ -7,8 +7,6 @@ Hours are minutes after local midnight. The state machine has no time zone datab
 sends the zone's UTC offsets with it (`closing.py`).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from typing import Literal
 

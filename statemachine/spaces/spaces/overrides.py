@@ -1,7 +1,5 @@
 """Merges the limits of a user and of the user's groups with those of the space, field by field."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping
 from functools import lru_cache
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Storage for changes of spaces whose affected bookings are still being kept or cancelled. It contains no business rules."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.spaces.spaces.model import PendingChange
 from deskraft.statemachine.store.timers import CHANGE_DUE, Timers
 

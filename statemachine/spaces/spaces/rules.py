@@ -19,8 +19,6 @@ and needs no consent for them; their holders are notified (`assignments/disrupti
 Overlap is not checked, because these rules claim no cells.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Collection, Sequence
 from hashlib import blake2b

@@ -4,8 +4,6 @@ A space defines `SeatField`s, its seats have `FieldValue`s for them, and a searc
 no condition on that field, so removing a value never makes a seat match.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Finds the seats that have given attributes and field values, without looking at each seat."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from deskraft.statemachine.spaces.spaces.model import Attribute, SeatDetails

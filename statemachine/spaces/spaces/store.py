@@ -1,7 +1,5 @@
 """Storage for spaces and seats as configured by administrators. It contains no business rules; `occupancy.py` tracks booked time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from deskraft.statemachine.booking.past.store import PastStore

@@ -1,7 +1,5 @@
 """Validates zones' rules, and moves them to a new name in the log entry that renames the seats."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from operator import attrgetter
 

@@ -1,7 +1,5 @@
 """Finds the time zone data with which a time was booked, and the cells that have this local time today."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

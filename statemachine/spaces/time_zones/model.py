@@ -1,7 +1,5 @@
 """The time zone data of the cluster, and the moves that new data causes: records, command and event."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from deskraft.statemachine.booking.bookings.model import Booking

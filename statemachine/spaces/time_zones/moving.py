@@ -4,8 +4,6 @@ Only the time changes. Unlike an ordinary move (`booking/moves/relocation.py`), 
 approval, checks no policy, and keeps the attendees' answers.
 """
 
-from __future__ import annotations
-
 from heapq import nsmallest
 from typing import NamedTuple
 

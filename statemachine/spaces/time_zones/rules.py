@@ -5,8 +5,6 @@ other. Bookings are stored as instants, so `shifting.py` then moves them back to
 desks are stored as local dates, and follow the new data at once.
 """
 
-from __future__ import annotations
-
 import re
 
 from msgspec.structs import replace

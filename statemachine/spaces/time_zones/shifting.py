@@ -9,8 +9,6 @@ Meanwhile, the commands that could get in the way wait (`waiting.py`), and the z
 served.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator
 from heapq import nsmallest

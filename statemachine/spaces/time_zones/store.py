@@ -1,7 +1,5 @@
 """Storage for the unfinished moves after new time zone data. It contains no business rules."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.spaces.time_zones.model import ZoneShift
 from deskraft.statemachine.store.timers import SHIFT_DUE, Timers
 

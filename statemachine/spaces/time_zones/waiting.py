@@ -3,8 +3,6 @@
 A command that waits gets the outcome `busy`, and its node retries it. Everything else is served as usual.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Registration, login, logout and token refresh: the documented behaviour and malicious input."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

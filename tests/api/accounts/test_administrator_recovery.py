@@ -1,7 +1,5 @@
 """An administrator who forgot the password chooses a new one with a code made from the cluster's secret."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Browser sign-in: the session cookie's attributes, the origins that may use it, and what invalidates it."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.api.auth.tokens import ACCESS_SECONDS, IDLE_MS, BrowserCookies

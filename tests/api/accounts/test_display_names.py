@@ -1,7 +1,5 @@
 """Display names: how they are set, who can see them, and how staff search by name."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import Node, expect_problem

@@ -1,7 +1,5 @@
 """Attempts to bypass the second factor with idempotency keys and old login tickets, and the operator's recovery code."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

@@ -1,7 +1,5 @@
 """Two-factor authentication: authenticator apps, recovery codes, the policy, step-up authentication, and bypass attempts that must fail."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import re

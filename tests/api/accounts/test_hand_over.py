@@ -3,8 +3,6 @@
 The handover requires the browser's private key; no value that a script could steal is sufficient.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

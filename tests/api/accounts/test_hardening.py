@@ -1,7 +1,5 @@
 """Tests for logging out all users, for SSO freshness and initiation checks, and for `authentication` in cluster.yml."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The export of people and Month's end's file say how to reach a person, as far as the reader may know."""
 
-from __future__ import annotations
-
 import csv
 import io
 

@@ -1,7 +1,5 @@
 """A node that has not yet applied a change of an account catches up before it judges a log-in."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.state import restore

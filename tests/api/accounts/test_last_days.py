@@ -1,7 +1,5 @@
 """A membership ends on a date that an administrator or a staff list sets."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.delivery.mail.leavers import leavers_blocked

@@ -3,8 +3,6 @@
 For tests with a real browser, see `tests/browser/test_factors.py`.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for password reset over HTTP: the reset flow, and responses that do not reveal whether a user exists."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from deskraft.statemachine.accounts.password_recovery.model import AskReset

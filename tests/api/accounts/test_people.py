@@ -1,7 +1,5 @@
 """Tests for managing one's own and other users' accounts over HTTP: immediate effects, errors and idempotent retries."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The list of users in the order of their names."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 
 import pytest

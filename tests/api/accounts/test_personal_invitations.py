@@ -1,7 +1,5 @@
 """Tests for onboarding from a staff list: the import, personal invitations, and logging in by email address."""
 
-from __future__ import annotations
-
 import asyncio
 import csv
 from pathlib import Path

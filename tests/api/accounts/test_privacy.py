@@ -1,7 +1,5 @@
 """Tests that the tables in docs/user/privacy.md match what each role can read about a user through the API."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests for registration modes and invitations over HTTP."""
 
-from __future__ import annotations
-
 from deskraft.api.app import SERVICES
 from deskraft.statemachine.accounts.registration.model import AskToRegister
 from tests.api.conftest import PASSWORD, Node, expect_problem

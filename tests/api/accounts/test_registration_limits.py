@@ -1,7 +1,5 @@
 """Registration abuse controls (the per-network limit and proof of work), and account deletion."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The demo's "Try as a member": who is offered the log-in without a password, and who is refused."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from ipaddress import ip_network
 from typing import Any

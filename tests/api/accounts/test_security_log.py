@@ -1,7 +1,5 @@
 """Tests for the security log over HTTP, and for the client's verification of the exported log."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from codecs import BOM_UTF8

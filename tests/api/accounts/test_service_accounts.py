@@ -1,7 +1,5 @@
 """Tests for service accounts, space-restricted tokens and the OAuth client credentials grant."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 from unittest.mock import patch

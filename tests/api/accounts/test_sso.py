@@ -1,7 +1,5 @@
 """Tests for single sign-on: accounts, roles, logout, break-glass access and encrypted client secrets."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests for attacks on single sign-on. No attack may result in a session."""
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import json

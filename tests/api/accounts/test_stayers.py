@@ -1,7 +1,5 @@
 """Later news undoes a last day, and a member reads only the date that an administrator has set."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import date

@@ -1,7 +1,5 @@
 """Tests for personal access tokens over HTTP: format, scopes and immediate revocation."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Makes the archive's segments tiny and turns the caches off, so that a few bookings reach every way of reading."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

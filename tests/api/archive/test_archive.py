@@ -1,7 +1,5 @@
 """Reads return the same results before and after archiving, whether it is partial, the rows are still in memory, or they are in files."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -3,8 +3,6 @@
 One node archives old bookings; the other, the model, keeps everything in memory.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

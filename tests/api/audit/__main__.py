@@ -1,7 +1,5 @@
 """Runs the audit on a range of seeds. The exit status is 1 if a seed violates a property."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """What members and staff do. Each action draws its details from its own generator, and may be refused."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from tests.api.audit import repeating

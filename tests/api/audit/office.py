@@ -1,7 +1,5 @@
 """A coworking on an in-memory node: its set-up, its clock, its public reads, and what its staff remember."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date, datetime, time, timedelta
 from zoneinfo import ZoneInfo

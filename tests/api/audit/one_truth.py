@@ -3,8 +3,6 @@
 A pending change holds both of its places. A booking that staff kept goes before a fixed desk.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from math import ceil

@@ -3,8 +3,6 @@
 The exceptions are those of `docs/user/owner.en.md` and `docs/integrating/passes.md`.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date, datetime
 from itertools import chain, combinations_with_replacement, product

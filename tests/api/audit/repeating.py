@@ -3,8 +3,6 @@
 The exceptions are those of `docs/integrating/import.md`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import date, datetime
 

@@ -1,7 +1,5 @@
 """Turns a seed into the steps of three months, plays them, and shrinks a run that fails."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import datetime
 from random import Random

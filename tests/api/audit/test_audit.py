@@ -1,7 +1,5 @@
 """Three months of a coworking violate no property, and the audit finds a planted defect of each."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

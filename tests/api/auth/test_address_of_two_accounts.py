@@ -1,7 +1,5 @@
 """Tests for the warnings about an address that is one account's login and another's email address."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 

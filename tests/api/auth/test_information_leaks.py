@@ -1,7 +1,5 @@
 """Secrets, hidden seats and logins are revealed only to authorized callers."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import datetime

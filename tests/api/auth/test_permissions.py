@@ -4,8 +4,6 @@ Everybody else gets 404, so that an id reveals nothing, unless the row lists the
 changes nothing. The routes under `/admin/` need a row only if they admit more than administrators.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Set
 from dataclasses import replace

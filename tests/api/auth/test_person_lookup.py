@@ -1,7 +1,5 @@
 """Tests for naming a person by login, email address or full name."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from urllib.parse import quote

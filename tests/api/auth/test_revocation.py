@@ -1,7 +1,5 @@
 """Tests for every cell of the revocation table: a user holds every kind of access, an event occurs, and each is tried."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from typing import Any, get_args

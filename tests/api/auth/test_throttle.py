@@ -1,7 +1,5 @@
 """Tests for login throttling: its effect on attackers and on legitimate users, and its cost in log entries."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that a node that does not know the cluster's time logs nobody out."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import Node, expect_problem

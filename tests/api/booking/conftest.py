@@ -1,7 +1,5 @@
 """The offices in which the tests of booking run: with passes, with a usual desk, with rooms, and with a mail server."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.config.delivery import Smtp

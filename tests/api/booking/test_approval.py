@@ -1,7 +1,5 @@
 """HTTP tests of bookings that require staff approval."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.api.booking import approval

@@ -1,7 +1,5 @@
 """HTTP tests of fixed desks, which are assigned to one member for a range of dates."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import pytest

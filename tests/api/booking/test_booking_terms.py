@@ -1,7 +1,5 @@
 """Tests that a booking states the cost and the cancellation deadline that the rules apply."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

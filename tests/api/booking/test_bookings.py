@@ -1,7 +1,5 @@
 """Booking, cancellation and history over HTTP: the documented behaviour, races, idempotency and invalid input."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """HTTP tests of check-in and the release of no-shows."""
 
-from __future__ import annotations
-
 from tests.api.conftest import Node, expect_problem
 
 PLACE = {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-01T10:00:00+03:00"}

@@ -3,8 +3,6 @@
 Only users who have made their bookings visible can be followed or located.
 """
 
-from __future__ import annotations
-
 from deskraft.node.delivery.localization import Reader
 from deskraft.node.delivery.mail.content import about
 from deskraft.statemachine.delivery.notifications.model import ColleagueBooked, RequestsWaiting

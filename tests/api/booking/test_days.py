@@ -13,8 +13,6 @@ The dates come from the IANA time zone database:
 The slot grid itself is tested in test_time.py.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime, timedelta
 from itertools import pairwise
 from typing import Any

@@ -1,7 +1,5 @@
 """HTTP tests of the front desk: the staff's day view with names, and actions that staff take on behalf of others."""
 
-from __future__ import annotations
-
 import csv
 import io
 from typing import Any

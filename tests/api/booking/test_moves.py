@@ -1,7 +1,5 @@
 """Tests for basket bookings, moves, cancellation reasons and booking history over HTTP."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from deskraft.api.core.local_time import MAX_SLOTS

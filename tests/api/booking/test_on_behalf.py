@@ -1,7 +1,5 @@
 """Tests for staff and deputies managing another user's series and waitlist entries, and for series approval by staff."""
 
-from __future__ import annotations
-
 import pytest
 
 from scripts.tools.model.snapshot_roundtrip import differences

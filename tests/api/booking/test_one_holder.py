@@ -1,7 +1,5 @@
 """Every read names the same holder of a seat, and a member who waits is given no second desk."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

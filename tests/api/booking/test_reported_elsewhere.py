@@ -3,8 +3,6 @@
 Each bug report is linked above its test.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 

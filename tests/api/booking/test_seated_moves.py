@@ -1,7 +1,5 @@
 """Staff move a person who is already seated: the past stays on the old desk, and the stay counts once."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode
 
 import pytest

@@ -5,8 +5,6 @@ moves forward on 2027-03-14 and back on 2026-11-01. Lord Howe moves half an hour
 Kolkata has no DST.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """Tests that all nodes resolve times with the log's time zone data, and what users see when it changes."""
 
-from __future__ import annotations
-
 import zoneinfo
 from collections.abc import Callable, Iterator, Sequence
 from importlib.resources import files

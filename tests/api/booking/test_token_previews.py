@@ -1,7 +1,5 @@
 """An administrator's token without an `admin:` scope books as a member does, so its previews must be a member's too."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import expect_problem

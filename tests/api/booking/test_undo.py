@@ -1,7 +1,5 @@
 """Tests of undoing a cancellation: what returns with the booking, and which rules still apply."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for the waitlist over HTTP: joining, promotion and leaving."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.api.conftest import Node, expect_problem

@@ -1,7 +1,5 @@
 """Booking the current slot, extending and ending early, and which slots availability, suggestions and alternatives offer."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -3,8 +3,6 @@
 The clock stands at Sunday, 22 November 2026, 15:00 in the space.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

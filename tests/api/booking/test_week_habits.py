@@ -1,7 +1,5 @@
 """Tests of the hours that the week offers, and of what counts as a habit. Day 0 is a Sunday."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.support.passes import PassOffice, week_day, week_offer

@@ -1,7 +1,5 @@
 """Tests for the list of people in a space: it shows only users who opted in, and an admin can turn it off."""
 
-from __future__ import annotations
-
 from tests.api.conftest import Node, expect_problem
 from tests.api.support.accounts import id_of, show_to
 from tests.api.support.bookings import create_booking, listed_people

@@ -1,7 +1,5 @@
 """Backup downloads over HTTP: restricted to administrators, complete, and limited to one at a time."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

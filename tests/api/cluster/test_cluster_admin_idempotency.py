@@ -1,7 +1,5 @@
 """Cluster administration calls that act outside the state machine: they are idempotent under a key, even after a failure, and audited."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from typing import Any

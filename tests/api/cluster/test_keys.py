@@ -1,7 +1,5 @@
 """Tests for signing keys and data keys over HTTP. Tokens are verified with `joserfc`, which the nodes do not use."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

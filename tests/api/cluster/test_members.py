@@ -1,7 +1,5 @@
 """Tests for cluster membership changes over HTTP: authorisation, responses, errors, and CORS for new members."""
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -1,7 +1,5 @@
 """HTTP tests of receipts (the state digest at a log index) and of `as_of` reads of past state."""
 
-from __future__ import annotations
-
 from tests.api.conftest import Node, expect_problem
 
 BOOKING = {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-01T10:00:00+03:00", "slots": 2}

@@ -1,7 +1,5 @@
 """Tests for cluster-wide settings, which only administrators can read and change."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A node's verdict, as the cluster screen, the doctor and the alerts read it."""
 
-from __future__ import annotations
-
 import ssl
 import time
 

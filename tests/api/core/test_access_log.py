@@ -1,7 +1,5 @@
 """The access log: which fields a line contains, that secrets are omitted, and that logging never blocks a response."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """The server on aiohttp's request loop: HTTP pipelining, slow clients, and fallbacks for when aiohttp's internals change."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import importlib

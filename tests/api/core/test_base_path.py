@@ -1,7 +1,5 @@
 """A node whose `public_url` has a path answers with and without it, and puts it into every link and cookie."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Each test fills a cache, changes only the time, the reader or one input, and reads again."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.conftest import Node

@@ -1,7 +1,5 @@
 """Determining the client's address: use forwarding headers from a trusted proxy, and otherwise only the connection's peer address."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from ipaddress import ip_network
 

@@ -1,7 +1,5 @@
 """A person with curl is told what to change, and can send the examples of /docs as they are."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """Tests of `Deadlines`, which enforces the timeouts of all requests with a single timer."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

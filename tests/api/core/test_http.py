@@ -1,7 +1,5 @@
 """Tests for behaviour common to all routes: bad HTTP, limits, cluster failures, timeouts, headers, CORS and OpenAPI."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import gc

@@ -1,7 +1,5 @@
 """Tests for the rate, connection and stream limits that are configured in cluster.yml."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from ipaddress import ip_network

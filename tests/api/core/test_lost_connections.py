@@ -4,8 +4,6 @@ A cycle that the garbage collector has frozen is never freed (`node.runtime.garb
 could create many such cycles.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import socket

@@ -1,7 +1,5 @@
 """Tests with malformed bytes over a raw connection: the node responds with valid HTTP, never a 500, and stays up."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

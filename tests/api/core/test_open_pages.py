@@ -1,7 +1,5 @@
 """Tests that the reads of an open page cost what they return, whatever the size of the office."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.api.app import SERVICES

@@ -1,7 +1,5 @@
 """The OpenAPI document is valid and complete, and the API accepts its examples."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

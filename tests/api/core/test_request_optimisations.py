@@ -1,7 +1,5 @@
 """Tests that per-request optimisations, such as the query cache and pooled random bits, do not change responses."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import uuid

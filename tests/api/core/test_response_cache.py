@@ -1,7 +1,5 @@
 """Tests that cached responses always equal freshly built responses, after any sequence of changes."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from itertools import count

@@ -1,7 +1,5 @@
 """Tests for HTTP and HTTPS on the same API port: the TLS modes, redirects and certificate renewal."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack

@@ -1,7 +1,5 @@
 """A node that may call webhooks on this machine, and the office with rooms of the booking tests."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Calendar feeds, checked with the third-party `icalendar` parser."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, date, datetime, timedelta
 from itertools import product

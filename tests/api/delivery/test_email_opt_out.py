@@ -1,7 +1,5 @@
 """The "This was not me" opt-out page for unwanted verification emails, and the errors returned when a verification code is not sent."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

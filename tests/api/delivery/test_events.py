@@ -1,7 +1,5 @@
 """The event feed over HTTP: resumable streams, pagination, visibility rules, and limits on the resources that a reader can use."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json
@@ -20,6 +18,7 @@ from deskraft.api.delivery.events import hub as streams_module
 from deskraft.api.delivery.events import routes as events_module
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.cloudevents import cloud_event
+from deskraft.node.replica import UnavailableError
 from deskraft.statemachine import event_log as feed_module
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.support.events import WAIT_SECONDS, EventReader, all_events, listen, wait_until
@@ -431,8 +430,6 @@ async def test_http_1_0_stream_is_not_chunked(node: Node) -> None:
 @pytest.mark.system
 @pytest.mark.usefixtures("skipped_waits")
 async def test_new_stream_without_quorum_returns_503_unless_stale_reads_are_requested(node: Node) -> None:
-    from deskraft.node.replica import UnavailableError
-
     node.replica.failure = UnavailableError("no leader")
     await expect_problem(await node.get(EVENTS), 503, "unavailable")
     answer = await node.get(f"{EVENTS}?consistency=stale")

@@ -1,7 +1,5 @@
 """Tests for custom mail texts set by an administrator: validation, preview, use and reset."""
 
-from __future__ import annotations
-
 from typing import Any, get_args
 
 import pytest

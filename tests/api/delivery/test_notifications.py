@@ -1,7 +1,5 @@
 """Tests for a user's email notification settings over HTTP, and for the code that confirms an address."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for the admin routes that manage outbox sinks and dead letters."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

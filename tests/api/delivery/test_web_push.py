@@ -1,7 +1,5 @@
 """Web Push subscriptions, which are available only if the cluster has a single public HTTPS URL."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from dataclasses import replace
 

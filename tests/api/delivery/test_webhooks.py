@@ -1,7 +1,5 @@
 """Tests for managing webhooks over HTTP: authorisation, validation, the one-time secret and test events."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime
@@ -13,6 +11,7 @@ from standardwebhooks.webhooks import Webhook
 
 from deskraft.api.app import SERVICES
 from deskraft.api.auth.key_upkeep import maintain_keys
+from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.chat.messages import line_about
 from deskraft.statemachine.booking.bookings.model import BookingCancelled
@@ -191,9 +190,6 @@ async def test_sending_test_event_to_webhook_fails_if_cluster_secret_was_replace
     admin = await webhook_node.admin()
     path = f"{WEBHOOKS}/{(await create(webhook_node, admin))['id']}"
     other = Keyring(["another line, that has taken the place of the first"])
-    from deskraft.api.app import SERVICES
-    from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
-
     services = webhook_node.client.app[SERVICES]
     services.features[WebhookTools] = WebhookTools(other, ())
     await expect_problem(await webhook_node.post(f"{path}/test", None, admin), 409, "signing-key-lost")

@@ -1,7 +1,5 @@
 """Tests that imports report every assumption: headings, totals, gaps, units, whole days, corrections and passes."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.support.files import workbook

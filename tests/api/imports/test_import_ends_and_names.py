@@ -1,7 +1,5 @@
 """Tests of ordinary ways to write a booking's end and a person's name in imported tables."""
 
-from __future__ import annotations
-
 from datetime import time, timedelta
 
 import pytest

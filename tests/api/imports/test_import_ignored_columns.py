@@ -1,7 +1,5 @@
 """Tests the columns that an import ignores: they can tell seats apart, and passwords in them are never quoted."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Property test: changing any cell of an imported table changes either the stored data or the import report."""
 
-from __future__ import annotations
-
 import csv
 import io
 

@@ -1,7 +1,5 @@
 """Runs the model of an office under nightly `sync`, and proves by planted bugs that the model notices what it should."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

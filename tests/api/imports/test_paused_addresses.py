@@ -1,7 +1,5 @@
 """What staff lists, blocks and invitations do to an address whose mailbox may have changed hands."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that a staff list is read in the layouts of real systems, and keeps accounts up to date when it is imported again."""
 
-from __future__ import annotations
-
 import pytest
 from openpyxl.worksheet.table import Table
 

@@ -3,8 +3,6 @@
 A list never reopens an account under another name. A doubt lasts as long as its row waits. Only what can give access stops a list.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

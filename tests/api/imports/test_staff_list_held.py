@@ -1,7 +1,5 @@
 """Tests that a staff list asks instead of guessing a name, that a doubtful row can wait, and that nobody is locked out in silence."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from uuid import UUID

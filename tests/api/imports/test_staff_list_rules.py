@@ -1,7 +1,5 @@
 """Tests that a staff list never guesses who somebody is or who has left, and that it can run unattended."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

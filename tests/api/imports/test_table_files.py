@@ -1,7 +1,5 @@
 """Tests for importing real-world spreadsheet files: the stored data, the report, and re-importing an export."""
 
-from __future__ import annotations
-
 import csv
 import io
 

@@ -1,7 +1,5 @@
 """Unit tests for the table reader: encodings, workbooks, headers, dates and times."""
 
-from __future__ import annotations
-
 import csv
 import io
 import zipfile

@@ -1,8 +1,6 @@
 """Tests for table import and export: Deskraft's own format, other systems' exports, and per-line errors."""
 # ruff: noqa: E501 - tables stand here as they are exported
 
-from __future__ import annotations
-
 import csv
 import io
 from typing import Any

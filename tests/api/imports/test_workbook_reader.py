@@ -1,7 +1,5 @@
 """Tests for workbook number formats, and for workbooks that expand excessively when read."""
 
-from __future__ import annotations
-
 import io
 import random
 import subprocess

@@ -1,7 +1,5 @@
 """The system under test: a synchronous wrapper around an in-memory node whose clock the test controls."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import AsyncExitStack

@@ -5,8 +5,6 @@ explained by the call, a timer or the waitlist. So the model never drifts from t
 violation.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum

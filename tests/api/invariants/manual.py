@@ -3,8 +3,6 @@
 For a change to a booking, only the added time is checked. Each check scans all bookings and yields the API's error codes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from tests.api.invariants.model import ADMIN, DAY, GUEST, Booking, Place, is_staff

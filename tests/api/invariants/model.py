@@ -1,7 +1,5 @@
 """The reference model: settings and bookings as plain values. Times are minutes since the epoch; users are identified by username."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta
 from functools import cache

@@ -1,7 +1,5 @@
 """Runs the booking state machine with random steps from Hypothesis, or with steps scripted by a test."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import contextmanager
 

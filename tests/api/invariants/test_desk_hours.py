@@ -1,7 +1,5 @@
 """Random sequences with desk hours and monthly plans, and injected bugs that their models must detect."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

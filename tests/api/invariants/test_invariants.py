@@ -1,7 +1,5 @@
 """Random sequences of booking calls, settings changes and clock advances violate no invariant."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

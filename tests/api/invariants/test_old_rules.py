@@ -1,7 +1,5 @@
 """The invariant checks detect the known bugs of rules version 2, and two bugs injected into the API."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.api.booking import suggestions

@@ -1,7 +1,5 @@
 """Random sequences with own-month plans, and injected bugs that their model must detect."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

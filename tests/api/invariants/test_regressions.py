@@ -1,7 +1,5 @@
 """Regression tests: short step sequences that expose invariant violations. The state machine's checks also run after every step."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.booking.waitlist import refit

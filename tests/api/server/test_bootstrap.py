@@ -1,7 +1,5 @@
 """Cluster bootstrap by the API: any node may propose it, but only after checking that the cluster is not yet bootstrapped."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Tests for joining as a member that cluster.yml does not list: fetching the configuration, and the error messages."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import AsyncIterator

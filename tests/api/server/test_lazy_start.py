@@ -1,7 +1,5 @@
 """A node serves before it has built the OpenAPI document or loaded the password dictionaries."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

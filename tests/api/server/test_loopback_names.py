@@ -1,7 +1,5 @@
 """Tests that a node whose own name resolves to loopback names the address and the cure."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import msgspec

@@ -1,7 +1,5 @@
 """The demo's sample data is completed after interruptions, and its customer is an hourly one."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from unittest.mock import patch

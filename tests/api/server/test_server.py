@@ -1,7 +1,5 @@
 """Tests for startup and shutdown of a single node process, including exit codes and error messages."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Tests that the watchdog terminates a hung process and leaves a healthy process running."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

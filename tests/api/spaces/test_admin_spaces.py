@@ -3,8 +3,6 @@
 The clock is frozen at Sunday 2026-11-22 12:00 UTC, which is 15:00 in Moscow.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that closures and outages reach the holders of fixed desks and the owners of kept bookings, with their cause."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """On-site features: current seat status, kiosk displays, QR codes, and booking a slot that has already started."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

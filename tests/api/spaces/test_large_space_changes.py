@@ -1,7 +1,5 @@
 """Tests that an admin's change to a space succeeds however many bookings it affects, and however far ahead they are."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

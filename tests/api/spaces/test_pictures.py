@@ -1,7 +1,5 @@
 """Tests for floor plan background images: upload validation, metadata removal and serving."""
 
-from __future__ import annotations
-
 import random
 import struct
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """Tests that closed days stay closed under special hours, and that holidays outlast closures."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that a zone's rules follow its new name, and that other moves between zones need consent."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Creates members, staff, deputies and their tokens through the API, and changes an account's settings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from aiohttp import ClientResponse

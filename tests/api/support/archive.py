@@ -1,7 +1,5 @@
 """Bookings that are old enough for the archive, and the means to archive them and to read them back."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

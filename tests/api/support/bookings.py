@@ -1,7 +1,5 @@
 """Books desks in the space "hq". The node's clock starts on Sunday, 22 November 2026."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.api.conftest import Node

@@ -1,7 +1,5 @@
 """Signs in as the web page does: with its `Origin` header, and with the session in a cookie."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from aiohttp import ClientResponse

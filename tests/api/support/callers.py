@@ -1,7 +1,5 @@
 """An office in which Alice owns one object of every kind, with a caller in each relation to her."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

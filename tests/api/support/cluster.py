@@ -1,7 +1,5 @@
 """A member that can join the test cluster, and access to the services behind a node's API."""
 
-from __future__ import annotations
-
 from deskraft.api.app import SERVICES
 from deskraft.api.auth.services import Services
 from tests.api.conftest import Node

@@ -1,7 +1,5 @@
 """Sets up the ways in which news leaves a node: mail, the outbox's sinks, webhooks and calendar feeds."""
 
-from __future__ import annotations
-
 import random
 from contextlib import asynccontextmanager
 from dataclasses import replace

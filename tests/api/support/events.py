@@ -1,7 +1,5 @@
 """Reads the event feed, as a stream of server-sent events or page by page."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

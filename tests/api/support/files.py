@@ -1,7 +1,5 @@
 """Builds the workbooks and images that tests upload, and runs the table reader without a node."""
 
-from __future__ import annotations
-
 import io
 import random
 import struct

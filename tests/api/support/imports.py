@@ -1,7 +1,5 @@
 """Imports tables, in one request or as a job, and picks from the reports and exports what tests compare."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import csv

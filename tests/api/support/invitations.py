@@ -1,7 +1,5 @@
 """Imports three people, invites them personally, and lets them join."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.api.conftest import PASSWORD, Node

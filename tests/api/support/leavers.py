@@ -1,7 +1,5 @@
 """An office in one time zone, in which Alice gives notice or is named by a staff list."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 

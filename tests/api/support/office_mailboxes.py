@@ -8,8 +8,6 @@ Three properties are checked every week:
 3. Nobody whose address the list knows gets a second account by a sign-on or a mailed link.
 """
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 
 from deskraft.statemachine.accounts.users.model import PasswordChanged

@@ -6,8 +6,6 @@ is an asynchronous generator that yields whenever the next list is due. After ev
 still have all three, unless staff gave the desk away or the account is blocked.
 """
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, datetime, timedelta
 

@@ -7,8 +7,6 @@ blocked, and "Forgot password" must send everybody who works here a link or advi
 The office reuses its leavers' ids and mailboxes. Between two lists, an administrator may import an old sheet or unblock a leaver.
 """
 
-from __future__ import annotations
-
 import random
 from collections import defaultdict
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Finds the web page's files, and loads its translations."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Builds a space that requires passes, with members who hold them, and changes that space under their bookings."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """Asserts that a request succeeded, and returns the response's JSON. For refusals, see `conftest.expect_problem`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from aiohttp import ClientResponse

@@ -1,7 +1,5 @@
 """Enrols authenticator apps and passkeys, and logs in with them. The passkeys live in a software authenticator."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from hashlib import sha256

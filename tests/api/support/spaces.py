@@ -1,7 +1,5 @@
 """Creates spaces, gives them rules, zones and seat fields, and reads their availability."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.api.conftest import Node

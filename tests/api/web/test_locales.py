@@ -4,8 +4,6 @@ English and Russian have the same keys and placeholders, and all required plural
 and no key is unused. Each additional language has its own file, whose missing texts are only reported.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import zipfile

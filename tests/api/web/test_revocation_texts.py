@@ -1,7 +1,5 @@
 """The page's texts about a new password or a logout name the access that the rules revoke."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.revocation.model import Access, Cause, ended_by

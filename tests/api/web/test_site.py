@@ -1,7 +1,5 @@
 """Tests for the web page's static files: bundling, compression and caching by content hash."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -13,8 +13,6 @@ A tidy space hides the faults that appear where two features meet. So `hq` gets,
 `Coworking` adds people, a mail server and a check-in deadline.
 """
 
-from __future__ import annotations
-
 from deskraft.statemachine.record import CELL_MS
 from tests.api.conftest import PASSWORD, Node
 from tests.api.support.accounts import create_clerk, id_of

@@ -1,7 +1,5 @@
 """Finds the topmost dialog, submits it, and waits until it has closed."""
 
-from __future__ import annotations
-
 from playwright.async_api import Locator, Page
 
 from tests.browser.assertions import expect

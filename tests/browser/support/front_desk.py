@@ -1,7 +1,5 @@
 """Opens the front desk as a clerk, and acts on the rows of its bookings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from playwright.async_api import Locator, Page

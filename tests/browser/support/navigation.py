@@ -1,7 +1,5 @@
 """Opens the page's views, and waits until they have rendered."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from playwright.async_api import Page

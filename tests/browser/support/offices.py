@@ -1,7 +1,5 @@
 """Prepares spaces, rules and passes through the API, before a test opens the page."""
 
-from __future__ import annotations
-
 from tests.api.conftest import Node
 from tests.api.support.accounts import id_of
 from tests.api.support.paths import ADMIN_SPACES, HQ

@@ -1,7 +1,5 @@
 """Sample events, and a fake node's event stream."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

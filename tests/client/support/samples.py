@@ -1,7 +1,5 @@
 """The paths and response bodies with which a fake node answers the command line."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.client import fake

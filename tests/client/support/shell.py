@@ -1,7 +1,5 @@
 """Runs the command line in the test's process."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from click.testing import CliRunner, Result

@@ -1,7 +1,5 @@
 """An event loop with a virtual clock, and stand-in nodes that respond between its passes. The machine's speed changes no time."""
 
-from __future__ import annotations
-
 import selectors
 import socket
 from contextlib import suppress

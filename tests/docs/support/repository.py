@@ -1,7 +1,5 @@
 """Finds the manual's pages, and the definitions in the source that they name."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

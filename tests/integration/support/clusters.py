@@ -1,7 +1,5 @@
 """Acts on a cluster of real processes as an operator or a member does, and waits for the effect."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

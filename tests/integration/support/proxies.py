@@ -1,7 +1,5 @@
 """Finds the installed reverse proxies, and sends requests through them."""
 
-from __future__ import annotations
-
 import asyncio
 
 import aiohttp

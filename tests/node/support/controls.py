@@ -1,7 +1,5 @@
 """Runs a regression test with its fix removed, and checks that it then fails."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Builds whole data directories as a stopped member leaves them, for the tests of the offline commands."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from deskraft.node.config.cluster_file import Config, NodeAddress

@@ -1,7 +1,5 @@
 """Stand-ins for the member and the clock around the outbox runner, the backup schedule and the garbage collector."""
 
-from __future__ import annotations
-
 import gc
 from typing import Any
 

@@ -1,7 +1,5 @@
 """One member's pipeline, with the test in the place of its leader, its disk's thread and its clock."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

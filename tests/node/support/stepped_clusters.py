@@ -1,7 +1,5 @@
 """Bootstraps, commands and corrupts the members of a `Table`, the cluster that a test steps by hand."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Writes journal entries, snapshots and archive segments to a disk, without a member."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Three real members in one process, with sockets on loopback and directories on disk."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Tests of account emails: who receives each email, and that its links and codes work."""
 
-from __future__ import annotations
-
 import re
 
 from deskraft.node.config.delivery import Smtp

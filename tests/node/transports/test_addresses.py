@@ -1,7 +1,5 @@
 """Tests of which URLs and IP addresses are allowed for webhooks."""
 
-from __future__ import annotations
-
 import contextlib
 import ipaddress
 import socket

@@ -1,7 +1,5 @@
 """Tests of publishing to a real nats-server: deduplication, acknowledged storage, outages and rejection of unsuitable streams."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib.util
 import json

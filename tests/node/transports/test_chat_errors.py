@@ -1,7 +1,5 @@
 """A chat service error about the channel pauses all deliveries to that channel. Any other error counts as a failed attempt of that message."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -2,8 +2,6 @@
 inject headers or markup.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 from datetime import UTC, datetime

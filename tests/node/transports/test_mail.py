@@ -1,7 +1,5 @@
 """Tests of the mail transport with the real state machine and a real SMTP server: recipients, wording and absence of duplicates."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 import icalendar

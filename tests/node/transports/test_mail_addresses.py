@@ -1,7 +1,5 @@
 """Tests of email address validation and of address confirmation codes."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.node.config.keyring import Keyring

@@ -1,7 +1,5 @@
 """Tests that a series' invitation has the right dates in a model of Outlook, and that the model refuses what Outlook refuses."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, datetime, timedelta
 from importlib.resources import files

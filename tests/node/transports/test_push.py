@@ -1,7 +1,5 @@
 """Tests of Web Push notifications: the RFC 8291 test vector, VAPID signatures, and which users are notified of which events."""
 
-from __future__ import annotations
-
 import json
 import struct
 from collections.abc import AsyncIterator

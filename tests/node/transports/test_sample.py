@@ -1,7 +1,5 @@
 """The webhook receiver samples in docs/integrating/events.md accept real deliveries and reject stale or tampered ones."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

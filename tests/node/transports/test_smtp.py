@@ -1,7 +1,5 @@
 """Tests of sending one email to a real SMTP server: TLS, authentication, and the delivery result for each outcome."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Tests of SMTP delivery against local servers that imitate commercial mail providers."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

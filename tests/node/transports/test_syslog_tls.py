@@ -1,7 +1,5 @@
 """Tests that a syslog record over TLS counts as delivered only if the server has accepted the connection."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Tests of signed webhook POSTs: verification with the Standard Webhooks reference library, and handling of misbehaving receivers."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import gzip

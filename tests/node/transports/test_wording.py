@@ -1,7 +1,5 @@
 """Tests of date, duration and plural formatting in English and Russian."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from zoneinfo import ZoneInfo
 

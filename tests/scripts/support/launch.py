@@ -1,7 +1,5 @@
 """Starts `deskraft demo` on free ports, and reads its output."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """Tests of the account and revocation rules that differ between rules versions."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """An address is paused at each sign that its mailbox may have changed hands, from rules version 11 on."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """What the proof of an address changes besides confirming it, where rules versions 10 and 11 differ."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.personal_invitations.model import (

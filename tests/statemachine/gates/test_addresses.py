@@ -1,7 +1,5 @@
 """Tests of the rules about email addresses that differ between rules versions 4 and 5, and of their safeguards."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset

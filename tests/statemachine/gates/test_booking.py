@@ -1,7 +1,5 @@
 """Tests of the booking and waitlist rules that differ between rules versions."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.groups.model import PutGroup

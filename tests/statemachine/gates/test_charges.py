@@ -1,7 +1,5 @@
 """Tests of the rules for charging passes that differ between rules versions."""
 
-from __future__ import annotations
-
 from datetime import date
 from itertools import permutations
 

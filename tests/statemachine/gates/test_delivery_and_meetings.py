@@ -1,7 +1,5 @@
 """Tests of the notification and meeting rules that differ between rules versions."""
 
-from __future__ import annotations
-
 from itertools import islice, product
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the end of a membership, which rules version 11 introduced."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount

@@ -1,7 +1,5 @@
 """Tests of handing over fixed desks and paid meetings, where the rules differ between versions 5 and 6."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount

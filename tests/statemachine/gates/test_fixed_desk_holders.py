@@ -1,7 +1,5 @@
 """Tests of what closures, outages and retired seats do to fixed desks and requests, before and from rules version 11."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.booking.approval.model import AnswerRequest

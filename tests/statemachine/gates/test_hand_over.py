@@ -1,7 +1,5 @@
 """A hand-over of meetings and of fixed desks, where rules versions 10 and 11 differ."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.sessions.model import OpenSession

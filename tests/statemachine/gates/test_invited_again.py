@@ -1,7 +1,5 @@
 """Tests of an edit that both removes and adds an attendee who has declined."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine import gates

@@ -2,8 +2,6 @@
 12.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.booking.checkin.model import CheckIn

@@ -1,7 +1,5 @@
 """Tests of inherited limits and of the earlier settings that reports need, which rules version 11 introduced."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Tests of when a change of a series notifies the attendees whom it removes."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine import gates

@@ -1,7 +1,5 @@
 """Tests of the rules of version 12 that bill each hour once: new prices, and the ledger's records."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

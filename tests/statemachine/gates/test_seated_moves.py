@@ -1,7 +1,5 @@
 """Tests of how a running booking changes seats in different rules versions."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine import gates

@@ -1,7 +1,5 @@
 """Tests of the rules about staff lists that differ between rules versions."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.password_recovery.model import Advice, AskReset, FinishReset

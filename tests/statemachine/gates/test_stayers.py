@@ -1,7 +1,5 @@
 """Tests of the rules about last days that version 12 changed."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

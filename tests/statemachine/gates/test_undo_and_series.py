@@ -1,7 +1,5 @@
 """Tests of undo, cancelled dates and their emails, before and after rules version 7."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine import gates

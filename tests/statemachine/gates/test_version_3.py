@@ -1,7 +1,5 @@
 """Rules version 3 keeps its way to defer and count work, so that its logs replay unchanged."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import deferred, limits

@@ -1,7 +1,5 @@
 """Rules versions 1 and 2 keep their behaviour, and refuse what later versions added."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.security_log.model import Origin
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits

@@ -1,7 +1,5 @@
 """Tests of the waitlist, where the rules differ between versions 10 and 11."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.accounts.registration.model import RegisterUser

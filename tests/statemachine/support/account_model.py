@@ -1,7 +1,5 @@
 """A model of an account's life, from its import or registration to its erasure, that runs beside the state machine."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Commands and sample records for sessions, tokens, email addresses and identity providers."""
 
-from __future__ import annotations
-
 import hashlib
 
 from deskraft.statemachine.accounts.sessions.model import OpenSession

@@ -1,7 +1,5 @@
 """Moves the clock until bookings enter the archive."""
 
-from __future__ import annotations
-
 from scripts.tools.model.builders import DAY_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences

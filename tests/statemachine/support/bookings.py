@@ -1,7 +1,5 @@
 """Sends the commands of a booking's life: approval, check-in, series, the waitlist, undo and import."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.users.model import SetStaff
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import BookSeat

@@ -1,7 +1,5 @@
 """Builds offices in which a closure is still being applied to the bookings."""
 
-from __future__ import annotations
-
 from itertools import product
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Builds large offices in which work is deferred, and applies that work."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import protocol as c

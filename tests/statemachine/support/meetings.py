@@ -1,7 +1,5 @@
 """Worlds with meeting rooms, and the invitations that their meetings cause."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Two worlds with shortcuts for booking: one with staff and booking limits, and one with any number of seats."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

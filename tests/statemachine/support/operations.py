@@ -1,7 +1,5 @@
 """Commands that configure backups and keys."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.accounts.sso_settings.model import Sealed
 from deskraft.statemachine.cluster.backups.model import BackupSchedule, ScheduleBackups, SeedBackups
 from deskraft.statemachine.cluster.keys.model import (

@@ -1,7 +1,5 @@
 """A sample webhook, and the command with which the leader records a sink's progress."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.delivery.sinks.model import CreateWebhook, Settle, Sink
 from deskraft.statemachine.event_log import EventPosition
 from scripts.tools.model.builders import World

@@ -1,7 +1,5 @@
 """Worlds that require passes. `Market` also draws random bookings, grants and changes of the rules from a seed."""
 
-from __future__ import annotations
-
 from random import Random
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """A Hypothesis strategy for booking commands of every kind, on four days that span two weeks and two months."""
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 from msgspec.structs import replace
 

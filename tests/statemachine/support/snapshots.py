@@ -1,7 +1,5 @@
 """Takes a snapshot apart into frames and puts it together again, so that a test can change what is in it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

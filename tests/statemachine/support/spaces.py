@@ -1,7 +1,5 @@
 """Worlds and commands with which the administrator changes spaces, seats, zones and fixed desks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Creates a `World` at a chosen rules version, sends it commands, moves its clock, and checks its state."""
 
-from __future__ import annotations
-
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.limits import BURST_MS

@@ -1,21 +1,16 @@
 """The `deskraft audit` command, which shows or exports the audit log."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 import msgspec
 
-from deskraft.client.accounts import AuditPage
 from deskraft.client.cli import context, hints, render
-from deskraft.client.private_files import PrivateFile
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import AuditPage
+lazy from deskraft.client.private_files import PrivateFile
 
 MAX_AUDIT_SHOWN = 200
 

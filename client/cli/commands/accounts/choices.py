@@ -1,20 +1,14 @@
 """User preferences: `deskraft favourites`, `deputies`, `colleagues` and `visibility`."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
-from deskraft.client.accounts import Colleagues, Deputies, Favourite
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.booking.bookings import wish_of
 from deskraft.client.cli.people import named
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.wire.accounts import LocaleView
-    from deskraft.wire.bookings import ListingView, PersonView
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import Colleagues, Deputies, Favourite
+lazy from deskraft.wire.accounts import LocaleView
+lazy from deskraft.wire.bookings import ListingView, PersonView
 
 
 @click.command()

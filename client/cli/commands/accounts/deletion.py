@@ -1,17 +1,11 @@
 """Deleting an account: `deskraft erase` and `deskraft user delete`."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, hints
 from deskraft.client.cli.commands.accounts.made_secrets import secret_lines
 from deskraft.client.cli.people import find_user_id
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()

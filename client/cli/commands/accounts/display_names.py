@@ -1,16 +1,10 @@
 """The `deskraft name` and `deskraft people` commands, which set display names and search users by name."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.people import find_user_id
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command("name")

@@ -1,18 +1,14 @@
 """The `deskraft factor …` commands, which manage second factors and the policy that requires them."""
 
-from __future__ import annotations
-
 import sys
-from typing import TYPE_CHECKING
 
 import click
+lazy import segno
 
 from deskraft.client.cli import context, hints, render, terminal
 from deskraft.client.cli.people import find_user_id
 from deskraft.client.errors import Refused
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 TRIES = 3  # Attempts allowed for the first code, so that a typo does not force a new secret.
 _REVIEW = "Confirm yours with `deskraft factor keep ID`, and remove the others."
@@ -76,8 +72,6 @@ def add(name: str) -> None:
     async def work(client: Client) -> list[str]:
         setup = await client.begin_totp(password)
         if setup.qr is not None and sys.stderr.isatty():
-            import segno
-
             segno.make_qr(setup.qr.link).terminal(sys.stderr, compact=True)
         terminal.echo(f"Key for your authenticator app: {setup.secret}", err=True)
         tries = TRIES if sys.stdin.isatty() else 1

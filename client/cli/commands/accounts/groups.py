@@ -1,18 +1,12 @@
 """`deskraft group …`: group administration. `deskraft space zone` assigns zones to groups."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.cli.people import find_user_id
 from deskraft.client.models import PolicyWarning
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.group()

@@ -1,13 +1,7 @@
 """Names the service accounts' tokens of an administrator who is blocked, demoted or deleted."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from deskraft.client.errors import Refused
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 async def secret_lines(client: Client, user_id: str) -> list[str]:

@@ -1,7 +1,5 @@
 """The `deskraft forgot` command, which resets a password by email."""
 
-from __future__ import annotations
-
 import click
 
 from deskraft.client.cli import context

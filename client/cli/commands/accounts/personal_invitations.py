@@ -1,26 +1,21 @@
 """The `deskraft invitation send` and `accept` commands, with which imported users activate their accounts."""
 
-from __future__ import annotations
-
-import csv
 import io
 import re
 import shlex
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import csv
 
 import click
 
 from deskraft.client.cli import context, hints, render
 from deskraft.client.cli.people import find_user_id
-from deskraft.client.private_files import write_private
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.accounts import PersonalInvitation, SkippedPerson
-    from deskraft.client.models import User
-
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import PersonalInvitation, SkippedPerson
+lazy from deskraft.client.models import User
+lazy from deskraft.client.private_files import write_private
 
 # Matches where a spreadsheet formula could start, to prevent CSV injection (as in api/core/spreadsheet.py).
 _FORMULA = re.compile(r"""(^|[,;\t\r\n])(?=[\s"']*+[=+\-@＝＋－＠])""")

@@ -1,18 +1,12 @@
 """The `deskraft register`, `deskraft registration` (policy) and `deskraft invitation …` commands."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import context, hints, render
 from deskraft.client.cli.commands.accounts import personal_invitations
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.accounts import Invitation
-    from deskraft.client.models import AuthOptions, Settings
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import Invitation
+lazy from deskraft.client.models import AuthOptions, Settings
 
 _WHO = {
     "open": "Registration is open.",

@@ -1,23 +1,19 @@
 """The `deskraft security-log …` commands, which show, export and verify the security log."""
 
-from __future__ import annotations
-
 import sys
 from codecs import BOM_UTF8
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 import msgspec
 
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.people import find_user_id
-from deskraft.client.private_files import PrivateFile
 from deskraft.wire.security_log import SecurityLogView, SecurityReceiptView, SecurityRecordView
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.admin import security_log as checks
+lazy from deskraft.client.private_files import PrivateFile
 
 MAX_PROBLEMS_SHOWN = 20
 _EXISTING = click.Path(exists=True, dir_okay=False, path_type=Path)
@@ -155,9 +151,6 @@ def verify(file: Path | None, kept: Path | None) -> None:
       deskraft security-log verify --receipt receipt.json
       deskraft security-log verify security.ndjson
     """
-    # Imported late because it loads the HTTP client.
-    from deskraft.client.admin import security_log as checks
-
     try:
         receipts = [msgspec.json.decode(_json_in(kept), type=SecurityReceiptView)] if kept else []
         records = msgspec.json.Decoder(SecurityRecordView).decode_lines(_json_in(file) if file else b"")

@@ -1,16 +1,10 @@
 """`deskraft service …`: service accounts."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import context, hints, render
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.wire.accounts import ServiceAccountView
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.wire.accounts import ServiceAccountView
 
 
 async def find_service(client: Client, who: str) -> ServiceAccountView:

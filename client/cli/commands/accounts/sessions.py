@@ -1,16 +1,13 @@
 """`deskraft login`, `whoami`, `logout` and `sessions`."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
+lazy import threading
+lazy import webbrowser
 
 import click
 
 from deskraft.client.cli import completion, context, hints, render, terminal
 from deskraft.client.models import Me
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()
@@ -56,9 +53,6 @@ def login(login: str | None, sso: bool, provider: str) -> None:
 
 def open_browser(url: str) -> None:
     """Open a URL in the browser, and also print it in case no browser opens."""
-    import threading
-    import webbrowser
-
     terminal.echo(f"Log in in your browser. If none opens, go to:\n{url}", err=True)
     # Use a thread, because opening some browsers blocks.
     threading.Thread(target=webbrowser.open, args=(url,), daemon=True).start()

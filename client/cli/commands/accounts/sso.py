@@ -1,17 +1,11 @@
 """The `deskraft sso …` commands for users who await approval, and for links between accounts and identity providers."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import context, render
 from deskraft.client.cli.commands.accounts import sso_settings
 from deskraft.client.cli.people import find_user_id
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.group()

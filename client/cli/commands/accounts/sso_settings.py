@@ -1,20 +1,15 @@
 """Identity providers: `deskraft sso show | set | remove | passwords`."""
 
-from __future__ import annotations
-
 import os
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 import msgspec
 
 from deskraft.client.cli import context, render, terminal
 from deskraft.client.cli.commands.accounts.sessions import open_browser
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.wire.sso import SavedProviderView
-
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.wire.sso import SavedProviderView
 
 _NO_SETTINGS = ("id", "secret", "redirect_uri", "backchannel_logout_uri", "frontchannel_logout_uri")
 # The cluster keeps these settings unchanged if a request omits them.

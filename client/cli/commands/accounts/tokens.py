@@ -1,17 +1,11 @@
 """The `deskraft token …` commands, which manage access tokens for scripts and integrations."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import context, hints, render
 from deskraft.client.cli.commands.accounts.service_accounts import find_service
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.accounts import AccessToken, NewAccessToken
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import AccessToken, NewAccessToken
 
 SCOPES = (
     "bookings:read",

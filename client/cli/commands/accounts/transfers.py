@@ -1,18 +1,12 @@
 """`deskraft user transfer`: handing one account's bookings and entitlements over to another account."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, hints
 from deskraft.client.cli.pass_amounts import amount_text
 from deskraft.client.cli.people import find_user_id
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.wire.accounts import HoldingsView, KeptView
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.wire.accounts import HoldingsView, KeptView
 
 
 def _counts(holdings: HoldingsView | KeptView, **first: int) -> str:

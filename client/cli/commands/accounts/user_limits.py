@@ -1,17 +1,13 @@
 """The `deskraft user limit` and `deskraft user bar` commands, which restrict one user's bookings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime
-from typing import TYPE_CHECKING
-from urllib.parse import quote
+lazy from urllib.parse import quote
 
 import click
 import msgspec
 from msgspec.structs import asdict
 
-from deskraft.client.accounts import Barred, OwnLimits
 from deskraft.client.cli import completion, context, hints
 from deskraft.client.cli.commands.spaces.policy_options import (
     format_warnings,
@@ -22,9 +18,8 @@ from deskraft.client.cli.commands.spaces.policy_options import (
 from deskraft.client.cli.commands.spaces.write_back import Json, with_limits
 from deskraft.client.cli.people import find_user_id
 from deskraft.client.models import PolicyWarning
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import Barred, OwnLimits
 
 
 @click.command()

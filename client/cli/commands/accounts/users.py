@@ -1,26 +1,21 @@
 """`deskraft password`, and `deskraft user …` for administrators."""
 
-from __future__ import annotations
-
 import os
 import sys
 import uuid
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import click
 
-from deskraft.client.accounts import Profile
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.accounts import deletion, transfers, user_limits
 from deskraft.client.cli.commands.accounts.made_secrets import secret_lines
 from deskraft.client.cli.commands.spaces.policy_options import format_override
 from deskraft.client.cli.people import find_user_id
 from deskraft.client.errors import Refused
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.models import Booking, Space
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import Profile
+lazy from deskraft.client.models import Booking, Space
 
 NEW_PASSWORD_ENV = "DESKRAFT_NEW_PASSWORD"  # noqa: S105 - This is an environment variable's name, not a password.
 MAX_USERS_SHOWN = 1_000

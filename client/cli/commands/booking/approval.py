@@ -1,9 +1,6 @@
 """Bookings that need approval: `deskraft space requests | approve | decline`."""
 
-from __future__ import annotations
-
 from collections import Counter
-from typing import TYPE_CHECKING
 
 import click
 
@@ -11,9 +8,7 @@ from deskraft.client.cli import completion, context, render
 from deskraft.client.cli.commands.spaces.consent import explain
 from deskraft.client.cli.commands.spaces.outages import confirm_approval, format_outage
 from deskraft.client.models import Booking
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()

@@ -1,11 +1,10 @@
 """`deskraft assignment …`: fixed desks."""
 
-from __future__ import annotations
-
 from datetime import date
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import click
+lazy from rich.table import Table
 
 from deskraft.client.admin.admin_spaces import Agreed
 from deskraft.client.cli import completion, context, render, terminal
@@ -14,12 +13,8 @@ from deskraft.client.cli.commands.spaces import consent
 from deskraft.client.cli.commands.spaces.outages import confirm_assignment
 from deskraft.client.errors import Refused
 from deskraft.wire.spaces import WEEKDAYS
-
-if TYPE_CHECKING:
-    from rich.table import Table
-
-    from deskraft.client._async_client import Client
-    from deskraft.client.assignments import Assignment
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.assignments import Assignment
 
 _SPACE = click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 _ID = click.argument("assignment_id", metavar="ID")

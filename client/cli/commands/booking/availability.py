@@ -1,17 +1,12 @@
 """The `deskraft seats` command, which shows a day's free slots as a table, or the floor plan at a given time."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
 
 import click
 
 from deskraft.client.cli import completion, context, hints, render, render_floor_plan, terminal
 from deskraft.client.models import Availability, Space
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()

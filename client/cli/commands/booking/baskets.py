@@ -1,9 +1,6 @@
 """The `deskraft basket` command, which books several seats atomically."""
 
-from __future__ import annotations
-
 import re
-from typing import TYPE_CHECKING
 
 import click
 
@@ -18,10 +15,7 @@ from deskraft.client.cli.commands.booking.bookings import (
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Booking, Space, Wish
 from deskraft.wire import typed
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-
+lazy from deskraft.client._async_client import Client
 
 _PLACE = re.compile(r"(?P<seat>.+?) +(?P<date>\S+) +(?P<time>[0-9]\S*)(?: +x(?P<slots>\d{1,3}))?")
 

@@ -1,14 +1,14 @@
 """`deskraft book`, `cancel`, `history` and `steps`, and the helpers that other booking commands share."""
 
-from __future__ import annotations
-
-import asyncio
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import asyncio
+lazy from collections.abc import Sequence
 
 import click
 import msgspec
+lazy from rich.console import RenderableType
 
 from deskraft.client.cli import completion, context, hints, render, repeats, terminal, typed_arguments
 from deskraft.client.cli.commands.booking import lost_refunds, own_seat
@@ -26,15 +26,9 @@ from deskraft.client.models import (
     Step,
     Wish,
 )
-from deskraft.operating_system import shell_word
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from rich.console import RenderableType
-
-    from deskraft.client._async_client import Client
-    from deskraft.wire.bookings import PersonView
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.operating_system import shell_word
+lazy from deskraft.wire.bookings import PersonView
 
 
 def wish_of(

@@ -1,17 +1,12 @@
 """The commands about attendance: `deskraft checkin`, `no-show`, `free`, and `grace`, which sets the grace period."""
 
-from __future__ import annotations
-
 from functools import partial
-from typing import TYPE_CHECKING
 
 import click
 
 from deskraft.client.cli import completion, context, hints
 from deskraft.client.models import CheckInRule
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()

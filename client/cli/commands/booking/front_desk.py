@@ -1,7 +1,5 @@
 """The `deskraft note` command, which sets a booking's note or subject."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import click

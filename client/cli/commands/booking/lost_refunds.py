@@ -3,18 +3,13 @@
 Only holders of a plan or of desk hours are asked, and only in a terminal, so that scripts meet no prompt.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING
 
 from deskraft.client.cli import context
 from deskraft.client.cli.commands.imports import table_reading
 from deskraft.client.errors import Refused
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.models import Booking
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.models import Booking
 
 
 async def confirm_booking(client: Client, booking_id: str) -> None:

@@ -1,14 +1,12 @@
 """The `deskraft month` command, which shows a month's hours, charges, no-shows and sales by person."""
 
-from __future__ import annotations
-
-from calendar import monthrange
 from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
+lazy from calendar import monthrange
 
 import click
-from rich.console import RenderableType
+lazy from rich.console import RenderableType
 
 from deskraft.client.cli import completion, context, render
 from deskraft.client.cli.commands.booking.reports import SETTINGS_INCOMPLETE

@@ -1,18 +1,12 @@
 """The `deskraft move`, `end` and `undo` commands, which change a booking's seat, time or length, or bring it back."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, hints, terminal, typed_arguments
 from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking, left_waitlists
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Booking, Space
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()

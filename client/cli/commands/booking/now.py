@@ -1,7 +1,5 @@
 """`deskraft space now`: the seats that are free at this moment."""
 
-from __future__ import annotations
-
 import click
 
 from deskraft.client.cli import completion, context, render

@@ -1,19 +1,15 @@
 """Finds out whether a seat that was refused as taken is taken by the very person for whom it was wanted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from deskraft.client.cli import context, render, terminal
-from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.client.models import Alternative, Booking, Problem, Slot, Space
 from deskraft.wire.names import NameIndex
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.cli.space_zones import zone_of
 
 BOOKINGS_SEARCHED = 200
 

@@ -1,23 +1,20 @@
 """The `deskraft passes …` commands for prepaid days and hours. `deskraft import passes` is defined with the other imports."""
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Iterable
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, get_args
+from typing import Any, get_args
 
 import click
+lazy from rich.table import Table
 
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.booking import plan_changes
 from deskraft.client.cli.commands.booking.bookings import user_id_of
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.cli.pass_amounts import UNIT_NAMES, amount_text, reason_text
-from deskraft.client.cli.space_zones import zone_of
-from deskraft.client.private_files import write_private
 from deskraft.wire.passes import (
     TYPED_AMOUNT,
     AppliesTo,
@@ -29,11 +26,9 @@ from deskraft.wire.passes import (
     PaysFor,
     PlanChangeView,
 )
-
-if TYPE_CHECKING:
-    from rich.table import Table
-
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.cli.space_zones import zone_of
+lazy from deskraft.client.private_files import write_private
 
 _PAGE = 200
 _user = click.option("--user", "login", metavar="LOGIN", type=completion.USER, help="A person's passes.")

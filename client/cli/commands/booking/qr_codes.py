@@ -1,20 +1,14 @@
 """`deskraft space qr`: a printable sheet with the QR codes of seats."""
 
-from __future__ import annotations
-
-from html import escape
 from pathlib import Path
-from typing import TYPE_CHECKING
+lazy from html import escape
 
 import click
 
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import explain
 from deskraft.client.models import QrCode
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-
+lazy from deskraft.client._async_client import Client
 
 MARGIN = 4  # The white quiet zone around a QR code, in modules. Cameras need it to find the code.
 _SHEET = """<!doctype html>

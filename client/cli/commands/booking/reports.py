@@ -1,19 +1,14 @@
 """The `deskraft report` command, which shows seat usage as a table, a weekly heat map, JSON or CSV."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
-from rich.console import RenderableType
+lazy from rich.console import RenderableType
 
 from deskraft.client.cli import completion, context, render, terminal
 from deskraft.client.models import BookingReport, Occupancy
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 DEFAULT_DAYS = 30
 SETTINGS_INCOMPLETE = (

@@ -1,11 +1,9 @@
 """`deskraft room …`: find and book meeting rooms, invite people, and decline."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
-from email.utils import parseaddr
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy from email.utils import parseaddr
 
 import click
 
@@ -15,7 +13,6 @@ from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
 from deskraft.client.cli.people import named
-from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.errors import Refused
 from deskraft.client.models import (
     Alternative,
@@ -29,9 +26,8 @@ from deskraft.client.models import (
     Wish,
 )
 from deskraft.wire.bookings import PeopleView
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.cli.space_zones import zone_of
 
 _ONLY_KNOWN = (
     "You can find only people who share their seat or a meeting with you. "

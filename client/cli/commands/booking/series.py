@@ -1,8 +1,7 @@
 """Recurring bookings: `deskraft series …`, and days off: `deskraft away`."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy from collections.abc import Sequence
 
 import click
 
@@ -31,11 +30,7 @@ from deskraft.client.models import (
     SeriesRecord,
     Space,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()

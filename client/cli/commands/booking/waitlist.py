@@ -1,17 +1,11 @@
 """`deskraft waitlist …`: waiting for a seat that is taken."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.booking.bookings import for_person, user_id_of, wish_of
 from deskraft.client.models import Space, Waiting
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.group()

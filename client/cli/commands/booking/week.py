@@ -1,16 +1,10 @@
 """The `deskraft week` command, which shows the caller's coming days."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.pass_amounts import amount_text
-
-if TYPE_CHECKING:
-    from deskraft.client.models import WeekDay
+lazy from deskraft.client.models import WeekDay
 
 
 @click.command()

@@ -1,7 +1,5 @@
 """The `deskraft who` command, which lists the colleagues who have booked a seat in a space on a date."""
 
-from __future__ import annotations
-
 import click
 
 from deskraft.client.cli import completion, context, hints, render

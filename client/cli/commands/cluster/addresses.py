@@ -1,12 +1,10 @@
 """A node's addresses as an operator types them, in `init --host`, `cluster add` and `cluster move`."""
 
-from __future__ import annotations
-
-import ipaddress
 import re
 from collections.abc import Callable, Sequence
 from itertools import count
 from typing import Any
+lazy import ipaddress
 
 import click
 

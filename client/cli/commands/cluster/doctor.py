@@ -1,29 +1,25 @@
 """`deskraft cluster doctor` diagnoses problems and suggests fixes; `deskraft cluster support` writes a support bundle."""
 
-from __future__ import annotations
-
 import io
-import platform
 import re
 import sys
 import time
 from collections.abc import Iterator
-from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
-from typing import TYPE_CHECKING
+lazy import platform
+lazy import tarfile
+lazy from importlib.metadata import PackageNotFoundError, version
 
 import click
 import msgspec
 from msgspec.structs import replace
 
 from deskraft.client.cli import context, terminal
-from deskraft.client.doctor import Examined, Finding, examine, findings
 from deskraft.client.doctor_loopback import loopback_hint
 from deskraft.client.errors import DeskraftError
-from deskraft.client.private_files import PrivateFile
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.doctor import Examined, Finding, examine, findings
+lazy from deskraft.client.private_files import PrivateFile
 
 LOG_BYTES = 4 << 20  # How much of the end of each log file goes into a support bundle.
 CHECKED = (
@@ -185,8 +181,6 @@ def without_secrets(data: bytes) -> bytes:
 
 
 def _archive(folder: str, files: dict[str, bytes]) -> bytes:
-    import tarfile  # Imported late: with its compression modules, it would dominate the run time of `--help`.
-
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w:gz") as archive:
         for name, data in sorted(files.items()):

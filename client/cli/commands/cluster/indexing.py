@@ -1,18 +1,12 @@
 """Waiting for the members to index their archives before a membership change."""
 
-from __future__ import annotations
-
-import asyncio
-from typing import TYPE_CHECKING
+lazy import asyncio
 
 import click
 
 from deskraft.client.cli import terminal
 from deskraft.client.errors import NoNodeAnswers, Refused
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-
+lazy from deskraft.client._async_client import Client
 
 ASK_AGAIN_SECONDS = 2.0
 no_wait_option = click.option(

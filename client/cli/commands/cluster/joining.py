@@ -4,13 +4,11 @@ and afterwards write the folder and print how to start the node.
 Reading cluster.yml and issuing certificates needs the server's code, so the console script supplies it.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 import click
 import msgspec
@@ -19,9 +17,8 @@ from deskraft.client.cli import context, terminal
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import Changed, Cluster
 from deskraft.wire.learners import TWO_VOTERS, stays_learner
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client._session import not_logged_in
 
 # The key in click's `Context.meta` of the function that creates a `Folder`.
 FOLDER_CLASS = "deskraft.member_folder"
@@ -126,8 +123,6 @@ class Joining:
         return cluster
 
     async def _read_cluster(self, client: Client) -> Cluster:
-        from deskraft.client._session import not_logged_in  # It loads aiohttp, which `--help` does not need.
-
         if client.session is None:
             raise not_logged_in()
         self._servers = ",".join(client.servers)

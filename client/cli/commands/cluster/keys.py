@@ -1,7 +1,5 @@
 """`deskraft key …`: the keys that sign access tokens, and the data keys."""
 
-from __future__ import annotations
-
 import click
 
 from deskraft.client.cli import context, hints, render

@@ -1,16 +1,10 @@
 """The `deskraft cluster give-up-segment` command, which permanently discards a damaged archive file."""
 
-from __future__ import annotations
-
 import sys
-from typing import TYPE_CHECKING
 
 import click
 
 from deskraft.client.cli import context
-
-if TYPE_CHECKING:
-    pass
 
 
 @click.command("give-up-segment")

@@ -1,31 +1,27 @@
 """`deskraft cluster status` and `deskraft cluster members`."""
 
-from __future__ import annotations
-
-import asyncio
 import contextlib
 import sys
 import time
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
+lazy import asyncio
 
 import click
 import msgspec
-from rich.console import Group
-from rich.live import Live
-from rich.text import Text
+lazy from rich.console import Group
+lazy from rich.live import Live
+lazy from rich.text import Text
 
 from deskraft.client.cli import context, render, terminal
 from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_verdicts, one_per_node, strays, verdict
-from deskraft.client.doctor import spare_advice
 from deskraft.client.errors import NoNodeAnswers
 from deskraft.client.models import Cluster, Verdict
 from deskraft.wire.expiries import RENEWAL_PAGE, expiry_texts, tells_of_expiry
 from deskraft.wire.failures import failure_warning
-from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, conflicts, time_ahead_text, verdict_of
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.doctor import spare_advice
+lazy from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, conflicts, time_ahead_text, verdict_of
 
 _STYLES = {"healthy": "bold green", "degraded": "bold yellow", "uncertain": "bold yellow"}
 

@@ -1,7 +1,5 @@
 """`deskraft cluster upgrade`: show or hold the cluster's version."""
 
-from __future__ import annotations
-
 import click
 
 from deskraft.client.cli import context, render

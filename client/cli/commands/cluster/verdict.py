@@ -1,9 +1,6 @@
 """Asks every node for its status, and draws the verdict from the responses."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from deskraft.client._tasks import gather_or_cancel
 from deskraft.client.cli.render import NodeView, node_at, statuses
@@ -11,10 +8,8 @@ from deskraft.client.errors import BadAnswer, DeskraftError, NoNodeAnswers
 from deskraft.client.models import Verdict
 from deskraft.wire.cluster import ExpiryView, FailureView
 from deskraft.wire.failures import combined
-from deskraft.wire.verdict import Survey, verdict_of
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.wire.verdict import Survey, verdict_of
 
 
 def verdict(views: Sequence[NodeView], own_verdicts: Sequence[Verdict] = ()) -> Verdict:

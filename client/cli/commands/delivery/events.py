@@ -1,18 +1,13 @@
 """The `deskraft events` command, which prints past and live events as text or as JSON lines."""
 
-from __future__ import annotations
-
 import re
-from typing import TYPE_CHECKING
 
 import click
 import msgspec
 
 from deskraft.client.cli import context, terminal
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.events import FeedEvent, Reset
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.events import FeedEvent, Reset
 
 _PLACE = re.compile(r"0|[0-9]{1,16}\.[0-9]{1,10}")
 
@@ -76,8 +71,6 @@ def events(follow: bool, spaces: tuple[str, ...], types: tuple[str, ...], after:
 
 
 def _show(event: FeedEvent | Reset) -> None:
-    from deskraft.client.events import Reset  # Imported late to keep --help fast.
-
     if isinstance(event, Reset):
         _show_reset(event.id, event.reason)
     else:

@@ -1,17 +1,13 @@
 """`deskraft mail-text …`: custom mail templates."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from deskraft.client.cli import completion, context, hints, render
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.models import MailPreview
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.models import MailPreview
 
 KINDS = (
     "confirmed",

@@ -1,16 +1,10 @@
 """`deskraft notifications`: email notification settings."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.accounts import MAIL_KINDS, MORE_KINDS, Notifications
 from deskraft.client.cli import context as invocation
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.group(invoke_without_command=True)

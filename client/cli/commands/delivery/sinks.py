@@ -1,19 +1,14 @@
 """`deskraft sink …`: event sinks, their progress and their dead letters, for administrators."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
 
 import click
 
-from deskraft.client.admin.sinks import DeadLetter, Sink
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.wire.sinks import MAX_LETTERS_NAMED
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.admin.sinks import DeadLetter, Sink
 
 DEFAULT_LETTERS_SHOWN = 50
 MAX_LETTERS_SHOWN = 1_000  # Equals the most dead letters that a sink stores.

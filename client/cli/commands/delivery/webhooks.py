@@ -1,11 +1,9 @@
 """`deskraft webhook …`: webhook administration."""
 
-from __future__ import annotations
-
 import click
 
-from deskraft.client.admin.webhooks import Webhook, WebhookWithSecret
 from deskraft.client.cli import completion, context, terminal
+lazy from deskraft.client.admin.webhooks import Webhook, WebhookWithSecret
 
 
 @click.group()

@@ -1,7 +1,5 @@
 """Shows the progress of a large import on standard error: a bar on a terminal, otherwise one line per 25% of each step."""
 
-from __future__ import annotations
-
 import sys
 from typing import Self
 

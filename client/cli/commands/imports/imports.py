@@ -1,13 +1,11 @@
 """The `deskraft import` and `deskraft export` commands, and the commands that load a space's closures from a table or from public holidays."""
 
-from __future__ import annotations
-
 import codecs
 import sys
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 import click
 import msgspec
@@ -20,13 +18,11 @@ from deskraft.client.cli.commands.spaces.consent import OPEN_CLOSED, carry_out, 
 from deskraft.client.cli.commands.spaces.consent import explain as explain_change
 from deskraft.client.errors import Refused
 from deskraft.client.models import Holidays
-from deskraft.client.private_files import write_private
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.accounts import PersonalInvitation, SkippedPerson
-    from deskraft.client.models import Imported
-    from deskraft.wire.problems import LineView
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.accounts import PersonalInvitation, SkippedPerson
+lazy from deskraft.client.models import Imported
+lazy from deskraft.client.private_files import write_private
+lazy from deskraft.wire.problems import LineView
 
 TABLES = ("people", "seats", "bookings", "closures", "assignments")
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)

@@ -1,7 +1,5 @@
 """Code shared by the import commands: options that override how a file is parsed, and the report of how it was parsed."""
 
-from __future__ import annotations
-
 import sys
 from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable
@@ -14,9 +12,9 @@ import msgspec
 
 from deskraft.client.admin.table_files import ReadOptions
 from deskraft.client.cli import context, terminal
-from deskraft.client.private_files import write_private
 from deskraft.wire.problems import LineView, ReadingView
 from deskraft.wire.tables import CHANGED_SINCE, IMPORT_AGAIN, KEEP_BOTH, LOWER_SOLD, ImportView, RowView
+lazy from deskraft.client.private_files import write_private
 
 _DELIMITERS = {",": "commas", ";": "semicolons", "\t": "tabs", "|": "vertical bars"}
 _ORDERS = {"dmy": "day, month, year", "mdy": "month, day, year", "ymd": "year, month, day"}

@@ -5,11 +5,9 @@ unless `--if-affected keep` or `cancel` is given. With that option the list is f
 the change is applied only if the list is still the same.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 import click
 
@@ -19,9 +17,7 @@ from deskraft.client.cli.commands.imports import table_reading
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.errors import Refused
 from deskraft.client.models import Booking, EndedAssignment, SpecialDays, ZoneMove
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 SHOWN_BOOKINGS = 20
 

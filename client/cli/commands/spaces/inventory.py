@@ -1,7 +1,5 @@
 """Commands that change seats in bulk, delete seats and spaces, and list the remaining setup steps."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click
@@ -9,8 +7,8 @@ import click
 from deskraft.client.cli import completion, context, render
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
 from deskraft.client.cli.commands.spaces.seats import seat
-from deskraft.client.seat_lists import seat_names
 from deskraft.wire.spaces import FIRST_LIMITS
+lazy from deskraft.client.seat_lists import seat_names
 
 _space = click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 _attributes = click.option(

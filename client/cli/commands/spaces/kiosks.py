@@ -1,17 +1,10 @@
 """The `deskraft space kiosk …` commands, with which staff manage the public screens that show free seats."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.cli import completion, context, render
 from deskraft.client.cli.commands.spaces.consent import explain
 from deskraft.client.models import Kiosk
-
-if TYPE_CHECKING:
-    pass
 
 
 @click.group()

@@ -1,17 +1,12 @@
 """`deskraft organisation`: the name and logo that emails and pages show."""
 
-from __future__ import annotations
-
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
 from deskraft.client.cli import context, hints
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.wire.cluster import SettingsView
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.wire.cluster import SettingsView
 
 
 @click.command()

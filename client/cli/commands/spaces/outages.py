@@ -1,12 +1,9 @@
 """Shows staff a seat's outage before they approve a booking of the seat or assign it."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import date, timedelta
-from typing import TYPE_CHECKING
 
 import click
 
@@ -15,10 +12,8 @@ from deskraft.client.errors import Refused
 from deskraft.client.models import Booking, Outage, Space
 from deskraft.wire.names import NameIndex
 from deskraft.wire.spaces import WEEKDAYS
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
-    from deskraft.client.assignments import Assignment
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.assignments import Assignment
 
 
 def seat_id_in(space: Space, typed: str) -> str | None:

@@ -1,17 +1,12 @@
 """`deskraft space picture`: the background of a floor plan."""
 
-from __future__ import annotations
-
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import explain
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 
 @click.command()

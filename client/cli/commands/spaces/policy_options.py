@@ -1,7 +1,5 @@
 """Command-line options for booking limits, shared by the policies of a space, a group and a single user."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 

@@ -1,11 +1,9 @@
 """`deskraft space seat …`: seat administration."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime, time, timedelta
-from typing import TYPE_CHECKING, Any
-from zoneinfo import ZoneInfo
+from typing import Any
+lazy from zoneinfo import ZoneInfo
 
 import click
 
@@ -13,12 +11,10 @@ from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
 from deskraft.client.cli.commands.spaces.outages import seat_id_in
-from deskraft.client.cli.space_zones import zone_of
 from deskraft.client.models import Outage, Seat
 from deskraft.wire import typed
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
+lazy from deskraft.client.cli.space_zones import zone_of
 
 _ATTRIBUTES = completion.ATTRIBUTE
 

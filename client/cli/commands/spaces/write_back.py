@@ -3,16 +3,12 @@
 They stay JSON objects throughout. The client's types would drop the fields that a later release has added, and so erase them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
-from urllib.parse import quote
+from typing import Any
+lazy from urllib.parse import quote
 
 from deskraft.client.admin.admin_spaces import SpaceChange
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 Json = dict[str, Any]
 

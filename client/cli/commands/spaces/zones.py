@@ -1,9 +1,5 @@
 """`deskraft space zone`: the rules of one zone."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 import click
 
 from deskraft.client.admin.admin_spaces import SpaceChange
@@ -12,9 +8,7 @@ from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.write_back import Json, revise_space, without_unset
 from deskraft.client.models import ZoneRules
 from deskraft.wire.names import Spellings
-
-if TYPE_CHECKING:
-    from deskraft.client._async_client import Client
+lazy from deskraft.client._async_client import Client
 
 _RESTRICTIONS = ("groups", "approval_minutes", "passes_required")
 

@@ -1,7 +1,5 @@
 """Helpers shared by the goal benchmarks. A violation aborts the benchmark with RuntimeError."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Requests are sent at a fixed rate, so most arrive while a read round or a log entry is already in flight.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from argparse import Namespace

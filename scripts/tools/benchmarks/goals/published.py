@@ -1,7 +1,5 @@
 """The figures that the performance page shows, by table, in an operator's words. The benchmark prints all the others."""
 
-from __future__ import annotations
-
 from scripts.tools.servers.proxies import FILES as PROXY_FILES
 
 TABLES = {

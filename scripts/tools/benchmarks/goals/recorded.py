@@ -1,7 +1,5 @@
 """Stores the latest recorded run of each benchmark case, and generates the documentation's tables and chart from them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime

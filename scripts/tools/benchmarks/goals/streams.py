@@ -4,8 +4,6 @@ Every stream must deliver every booking exactly once and in order. A separate pr
 excludes the work of the stream readers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import multiprocessing
 import re

@@ -4,8 +4,6 @@ Latency has a target only at a fixed rate. Without pauses it is the length of th
 their CPU time against the last release.
 """
 
-from __future__ import annotations
-
 from statistics import median
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ Seats and users are chosen at random, which is the worst case for compression an
 Run as a script, it adds bookings to the state of stopped nodes. It imports no archive code, so it also runs against an earlier commit.
 """
 
-from __future__ import annotations
-
 import random
 import shutil
 import sys

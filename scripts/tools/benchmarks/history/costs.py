@@ -1,7 +1,5 @@
 """Measures memory, disk use and startup time of clusters that differ only in their bookings. The page cache is not dropped."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

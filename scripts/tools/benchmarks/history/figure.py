@@ -1,7 +1,5 @@
 """The result type of the history benchmarks."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 

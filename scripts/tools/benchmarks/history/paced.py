@@ -3,8 +3,6 @@
 Latency is measured from each request's *scheduled* send time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from itertools import count

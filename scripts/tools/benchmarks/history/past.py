@@ -1,7 +1,5 @@
 """Writes the generated past bookings directly into archive files and indexes them, using the production code."""
 
-from __future__ import annotations
-
 import random
 import shutil
 from contextlib import closing

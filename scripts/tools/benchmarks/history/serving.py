@@ -1,7 +1,5 @@
 """Benchmark `archive`: HTTP measurements of three nodes with a large archive. Any violation raises RuntimeError."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Benchmark `crowd`: 300 callers ask the leader for three times as many expensive reads as it can answer, while others book."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from argparse import Namespace

@@ -4,8 +4,6 @@ A cluster accepts bookings faster than it delivers their events. So the *sustain
 arrived, and the *burst* rate lets the deliveries fall behind.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from argparse import Namespace

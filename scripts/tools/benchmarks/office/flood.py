@@ -1,7 +1,5 @@
 """Benchmark `flood`: the 1,000-seat office workload at a fixed rate, while one caller floods the leader with expensive reads."""
 
-from __future__ import annotations
-
 import asyncio
 from argparse import Namespace
 from collections import Counter

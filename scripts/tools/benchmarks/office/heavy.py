@@ -4,8 +4,6 @@ The load runs twice, each time with its own backup: first as fast as the nodes a
 the fixed rate runs alone, without and with the streams, which shows what the streams cost.
 """
 
-from __future__ import annotations
-
 import asyncio
 import multiprocessing
 import re

@@ -1,7 +1,5 @@
 """Benchmark `logins`: an office behind one address logs in on new devices, first all at once and then with typos."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from argparse import Namespace

@@ -3,8 +3,6 @@
 It has a cluster of its own, because it needs to know how many events and bookings there are.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from pathlib import Path

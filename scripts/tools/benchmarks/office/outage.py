@@ -1,7 +1,5 @@
 """Benchmark `outage`: what callers notice when a node hangs, returns or moves, and what a restart costs."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

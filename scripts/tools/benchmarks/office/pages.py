@@ -6,8 +6,6 @@ its scripts allow. A slot has just begun, and the round covers the peak of the p
 from the page's scripts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import re

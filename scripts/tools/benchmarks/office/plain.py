@@ -4,8 +4,6 @@ Further rounds load the systems side by side, to compare their CPU time (`paired
 A last round on this tree adds open pages (`pages.py`). Then `long_reads.py` measures the bell and a calendar feed.
 """
 
-from __future__ import annotations
-
 import tempfile
 from argparse import Namespace
 from collections import defaultdict

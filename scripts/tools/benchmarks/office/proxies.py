@@ -1,7 +1,5 @@
 """Benchmark `proxies`: plain HTTP reads without retries, through each shipped proxy configuration, while a follower hangs."""
 
-from __future__ import annotations
-
 from argparse import Namespace
 from functools import partial
 from pathlib import Path

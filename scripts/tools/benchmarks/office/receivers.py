@@ -1,7 +1,5 @@
 """A webhook receiver and a mail server that only collect. They do minimal work, because they share the machine with the nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from contextlib import closing, suppress

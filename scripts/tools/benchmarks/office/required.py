@@ -4,8 +4,6 @@ The clusters take turns. Two at once would saturate two cores, and saturated nod
 hides the cost of waking up for each call.
 """
 
-from __future__ import annotations
-
 import asyncio
 import tempfile
 from argparse import Namespace

@@ -1,7 +1,5 @@
 """Benchmark `rush`: a reserved zone opens to all users, and 1,000 users request its 200 desks within one second."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

@@ -2,8 +2,6 @@
 machine can emulate seven.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from argparse import Namespace

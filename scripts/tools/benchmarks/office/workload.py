@@ -2,8 +2,6 @@
 history and cancel.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import zlib

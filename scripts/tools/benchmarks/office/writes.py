@@ -1,7 +1,5 @@
 """Benchmark `writes`: the 100-seat office at a fixed rate, while a member and then an administrator send the costliest writes."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

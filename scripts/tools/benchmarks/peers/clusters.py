@@ -1,7 +1,5 @@
 """Starts the clusters of the comparison systems. Like three Deskraft nodes, each acknowledges a write once two copies are synced."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

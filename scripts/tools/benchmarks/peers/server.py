@@ -4,8 +4,6 @@ It does less work than a node: the bearer token is the unverified user name, the
 responses have fewer fields. It has no cache, because a cache would need invalidation across the three servers.
 """
 
-from __future__ import annotations
-
 import sys
 
 import msgspec

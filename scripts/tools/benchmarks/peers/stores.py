@@ -1,7 +1,5 @@
 """Booking storage on PostgreSQL, etcd and rqlite. Each write is one atomic request that includes its idempotency key."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from base64 import b64decode

@@ -1,7 +1,5 @@
 """Worst cases of the commands for accounts, sessions, groups and single sign-on."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits

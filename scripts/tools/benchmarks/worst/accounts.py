@@ -1,7 +1,5 @@
 """Fills the account, log and event delivery tables of an `Office`."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.api.auth.feed_secrets import FeedSecrets, hash_of

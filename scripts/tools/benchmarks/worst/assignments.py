@@ -1,7 +1,5 @@
 """Worst cases of fixed desks."""
 
-from __future__ import annotations
-
 from itertools import accumulate
 
 from msgspec.structs import replace

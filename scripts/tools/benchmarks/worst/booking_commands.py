@@ -1,7 +1,5 @@
 """Worst cases of the commands for bookings, waitlists and spaces."""
 
-from __future__ import annotations
-
 from itertools import cycle
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ A rejection can cost as much as a success, so every declared worst case runs thr
 declared, and repeated after it has taken effect.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Measures the cost of applying log entries. Each `apply` call corresponds to one turn of a node's event loop."""
 
-from __future__ import annotations
-
 import signal
 from types import FrameType
 

@@ -1,7 +1,5 @@
 """Work meters: CPU time for the benchmark, and machine-independent counts of executed lines or instructions for tests."""
 
-from __future__ import annotations
-
 import resource
 import sys
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ around the clock, and its day 0 is fully booked. On the following days all waitl
 but a policy prevents each promotion.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime
 from hashlib import sha256
 

@@ -1,7 +1,5 @@
 """Worst cases of passes: the maximum number of groups and expiry dates per member, and ledgers at their limits."""
 
-from __future__ import annotations
-
 from itertools import cycle
 from zlib import crc32
 

@@ -1,7 +1,5 @@
 """Worst cases of inherited limits, and of the earlier settings that reports need."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits

@@ -14,8 +14,6 @@ A command's cases also verify that it charges its work to the entry's budget (`c
 separate case, using `expect`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Measures HTTP requests against the real application, served on loopback from an `Office` state."""
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 from collections.abc import Iterable

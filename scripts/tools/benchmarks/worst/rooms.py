@@ -1,7 +1,5 @@
 """Worst cases of rooms: full attendee lists, guests who all receive email, and a member on the maximum number of lists."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits

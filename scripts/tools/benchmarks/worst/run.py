@@ -1,7 +1,5 @@
 """Runs the worst cases in forked copies of one prebuilt `Office`, and prints the result table."""
 
-from __future__ import annotations
-
 import gc
 import json
 import multiprocessing

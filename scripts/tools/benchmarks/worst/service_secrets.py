@@ -1,7 +1,5 @@
 """Worst cases of the secrets that one administrator made for every service account."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The state and request sizes at which the worst cases run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from deskraft.statemachine import limits

@@ -1,7 +1,5 @@
 """Worst cases of new time zone data, which moves every booking and waitlist entry of the office."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits

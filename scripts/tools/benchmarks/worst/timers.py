@@ -1,7 +1,5 @@
 """Worst cases of time-driven work, in which many timers of one kind are due at once."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import limits

@@ -1,7 +1,5 @@
 """Registry of the fault kinds, keyed by their `--faults` name, with each kind's requirements on the machine."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The harness creates the backlog by impersonating the dead member and forwarding 
 malformed. The log therefore grows as fast as the disks allow, while the state does not grow at all.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence

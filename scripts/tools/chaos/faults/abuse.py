@@ -5,8 +5,6 @@ normal clients share another address, like an office, and the main check is how 
 (`scripts.tools.chaos.service.honest`). A fault that can detect that it was not limited also reports that as a violation.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -1,7 +1,5 @@
 """Faults that damage or delete a killed member's archive files. The member must restart and repair them without an operator."""
 
-from __future__ import annotations
-
 import os
 import random
 import re

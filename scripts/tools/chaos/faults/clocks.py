@@ -5,8 +5,6 @@ Only one member's clock is skewed at a time, because the median of the clocks is
 leadership if it was the leader.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -8,8 +8,6 @@ is active, because no guarantee covers the loss of two disks out of three.
 Rolling files back to an earlier version is not tested, because a member cannot detect that on its own.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

@@ -6,8 +6,6 @@ descriptors that it already has, so it can hardly open or accept anything. The m
 stops as for a disk failure if its journal needs a new file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

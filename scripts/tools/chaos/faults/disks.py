@@ -5,8 +5,6 @@ A member that cannot write or sync its log must **stop**, because the disk's con
 the disk is repaired, and a stopped member is restarted on its existing data.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -5,8 +5,6 @@ most streams wait for events that never occur; a few receive all events. At the 
 events in order, exactly once and without gaps.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from scripts.tools.chaos.faults.nemesis import Nemesis

@@ -5,8 +5,6 @@ A disk failure or damaged files must stop a member with exit code 1 and one line
 serves untrusted data.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 

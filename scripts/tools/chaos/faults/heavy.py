@@ -3,8 +3,6 @@
 The normal clients must be served meanwhile (`scripts.tools.chaos.service.honest`).
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

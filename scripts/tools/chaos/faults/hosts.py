@@ -1,7 +1,5 @@
 """Faults of the services around a node: the name server and the log collector."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """The faults of one node or one link that can last, under which `scripts.tools.chaos.may_fail` checks the verdict."""
 
-from __future__ import annotations
-
 import asyncio
 
 from scripts.tools.chaos.faults import FAULTS, FaultKind, Nemesis

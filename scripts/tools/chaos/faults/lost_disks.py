@@ -1,7 +1,5 @@
 """Fault in which a majority loses its disks at once. No new cluster may bootstrap while a member still has the old data."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import time

@@ -5,8 +5,6 @@ the timeline chart, and marks the members that it takes down, so that requests t
 fault also repairs its own damage, even if the run is cancelled.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections import Counter

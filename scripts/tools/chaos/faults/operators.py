@@ -1,7 +1,5 @@
 """Operator actions under load, using only the public API: replace a lost disk, transfer leadership and request snapshots."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

@@ -1,7 +1,5 @@
 """Process faults: kill, pause, restart."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

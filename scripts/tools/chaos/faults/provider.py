@@ -3,8 +3,6 @@
 Single sign-on must fail meanwhile, password logins must keep working, and single sign-on must work again afterwards.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

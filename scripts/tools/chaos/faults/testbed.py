@@ -13,8 +13,6 @@ Only the parts that the selected faults need are created.
 The `missing_*` functions report what this machine does not support, so that the verdict can name those faults.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import functools

@@ -1,7 +1,5 @@
 """Network faults: partitions, delays and resets (`scripts.tools.chaos.proxy_network`)."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

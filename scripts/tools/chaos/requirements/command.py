@@ -1,7 +1,5 @@
 """The command line and the report of `./scripts/chaos --requirements`."""
 
-from __future__ import annotations
-
 import argparse
 import html
 import shutil

@@ -5,8 +5,6 @@ A slow cluster therefore gets no fewer requests, and a late generator can only m
 own delay, so that a reader can tell the two apart.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import random

@@ -4,8 +4,6 @@ A flush occupies the whole drive, so nodes on one Mac would wait for each other'
 processes, which loses nothing that `fsync` has written. The product has no such switch, because a power cut would lose bookings.
 """
 
-from __future__ import annotations
-
 import fcntl
 import sys
 

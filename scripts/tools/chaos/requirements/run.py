@@ -4,8 +4,6 @@ The nodes run with the product's defaults, and the clients reach them directly. 
 needs neither root nor Linux.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

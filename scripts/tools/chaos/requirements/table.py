@@ -1,7 +1,5 @@
 """The four requirements, judged from a run's records alone. A row without measurements is not judged, and fails the run."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

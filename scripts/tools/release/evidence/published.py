@@ -1,7 +1,5 @@
 """`docs/results/measured.json`: the steps that the newest release has passed, and the code that each ran on."""
 
-from __future__ import annotations
-
 import msgspec
 
 from scripts.tools.product import ROOT

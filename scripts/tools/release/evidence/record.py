@@ -1,7 +1,5 @@
 """The attempts at a release's evidence, which stay in `build/evidence`, and the steps that are still open."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Runs the open steps of a release's evidence, one after another. A timed step needs an idle machine."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

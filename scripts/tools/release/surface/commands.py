@@ -1,7 +1,5 @@
 """Describes the CLI's declared commands, arguments and flags for the compatibility check."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """Discovers the keys of `cluster.yml` by passing variations of `every_key.yml` to the release's own parser."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

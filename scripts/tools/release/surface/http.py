@@ -1,7 +1,5 @@
 """Describes a node's HTTP interface for the compatibility check: OpenAPI routes, `/metrics` output and events."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

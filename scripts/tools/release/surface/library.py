@@ -6,8 +6,6 @@ renamed as long as its public name stays. A record's constructor is compared onl
 accepts it.
 """
 
-from __future__ import annotations
-
 import collections.abc
 import importlib
 import inspect

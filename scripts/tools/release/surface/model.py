@@ -1,7 +1,5 @@
 """A tree that describes part of the public interface, and the rules for which changes to it are backward compatible."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple

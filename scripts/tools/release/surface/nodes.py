@@ -3,8 +3,6 @@
 The nodes are started with only `deskraft node` and a `cluster.yml`, which every release supports.
 """
 
-from __future__ import annotations
-
 import email
 import email.policy
 import json
@@ -23,12 +21,11 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import IO, Any
 
 from aiosmtpd.controller import Controller
 
-if TYPE_CHECKING:
-    from scripts.tools.cluster.cluster import Process, Starter
+lazy from scripts.tools.cluster.cluster import Process, Starter
 
 PASSWORD = "seven-quiet-desks-by-the-window"
 WAIT_SECONDS = 90.0

@@ -4,8 +4,6 @@ The generated reference shows every route, flag, metric and event, so only depre
 undocumented Python names drop out.
 """
 
-from __future__ import annotations
-
 import re
 
 from msgspec.structs import replace

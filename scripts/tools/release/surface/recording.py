@@ -1,7 +1,5 @@
 """Records, reads and compares `surface.json.xz`, the file that describes a release's public interface."""
 
-from __future__ import annotations
-
 import lzma
 import os
 import subprocess
@@ -15,8 +13,10 @@ import msgspec
 from msgspec import Struct
 
 from scripts.tools.release.surface import http, library, session
+from scripts.tools.release.surface.library import Library
 from scripts.tools.release.surface.model import Break, Node, compare
 from scripts.tools.release.surface.permitted import STATUS_BROUGHT_BY
+from scripts.tools.release.surface.session import Step
 
 ROOT = Path(__file__).resolve().parents[4]
 FILE_NAME = "surface.json.xz"
@@ -29,8 +29,8 @@ class Surface(Struct, dict=True):
     metrics: Node
     events: dict[str, list[Any]]
     commands: Node
-    session: list[session.Step]
-    library: library.Library
+    session: list[Step]
+    library: Library
     config: Node
     untried: list[str]
 

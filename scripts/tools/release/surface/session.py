@@ -1,7 +1,5 @@
 """Runs the CLI commands of `session.txt` against three nodes of a release, and records their exit codes and `--json` keys."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

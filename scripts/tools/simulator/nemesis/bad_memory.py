@@ -5,19 +5,14 @@ members tied, the operator follows the runbook once the other faults have ended:
 others are replaced one at a time.
 """
 
-from __future__ import annotations
-
 import random
-from typing import TYPE_CHECKING
 
 from msgspec import structs
 
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.membership import MAX_VOTERS, Change
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.world import World
 
 REPLACED_SECONDS = 8.0  # Time allowed for a replacement: up to 3.5 s for the operator, then catch-up.
 DETECTED_SECONDS = 8.0  # Time allowed after a replacement for the next comparison and a leadership transfer.

@@ -15,11 +15,8 @@ members in cluster.yml have lost their disks, and only a member that joined late
 simulation then loses that member's disk as well.
 """
 
-from __future__ import annotations
-
 import random
 from functools import partial
-from typing import TYPE_CHECKING
 
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.membership import Configuration
@@ -29,9 +26,7 @@ from scripts.tools.simulator.disk import SimDisk
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.nemesis.faults_network import cut_paths
 from scripts.tools.simulator.nemesis.upgrades import NEW
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 BOOTSTRAP_SHARE = 0.5
 BOOTSTRAP_SECONDS = (0.0, 3.0)

@@ -16,8 +16,6 @@ plus the disk call that it makes (`wal.SegmentedLog._begin_file:rename`). A **po
 fires the armed points. The design follows FreeBSD's fail(9) and TiKV's fail-rs, but without annotations in the code.
 """
 
-from __future__ import annotations
-
 import ast
 import functools
 import random

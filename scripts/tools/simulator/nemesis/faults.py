@@ -23,13 +23,10 @@ The kinds in `LIFE_KINDS` change the membership. Network and disk faults have th
 process and clock faults and dispatches the rest.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.nemesis.failpoints import points
@@ -37,12 +34,10 @@ from scripts.tools.simulator.nemesis.faults_disk import DISK_FAULTS
 from scripts.tools.simulator.nemesis.faults_network import NETWORK_FAULTS
 from scripts.tools.simulator.nemesis.membership import LIFE_KINDS
 from scripts.tools.simulator.nemesis.plan import BOOTSTRAP_SITES, LEADER, Fault
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.world import World
 
-if TYPE_CHECKING:
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.world import World
-
-    type Strike = Callable[[World, Fault, SimNode, random.Random], None]
+type Strike = Callable[[World, Fault, SimNode, random.Random], None]
 
 # `node.raft.cluster_clock` discards the samples of a skewed clock within this time.
 CLOCK_SETTLES_SECONDS = 3.5

@@ -1,12 +1,9 @@
 """Disk faults, and snapshots at awkward moments; the `faults` module lists all fault kinds."""
 
-from __future__ import annotations
-
 import dataclasses
 import random
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.log import RaftLog
@@ -18,11 +15,9 @@ from scripts.tools.simulator.member import RESTART_SECONDS
 from scripts.tools.simulator.nemesis.faults_network import isolate
 from scripts.tools.simulator.nemesis.plan import Fault
 from scripts.tools.simulator.nemesis.upgrades import NEW
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.nemesis.faults import Strike
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.nemesis.faults import Strike
+lazy from scripts.tools.simulator.world import World
 
 # How long a member runs after a failed sync and restart, before the power cut.
 RELIED_UPON_SECONDS = (0.2, 2.0)

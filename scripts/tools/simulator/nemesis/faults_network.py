@@ -1,18 +1,13 @@
 """Network faults. The `faults` module lists all fault kinds, and `network` implements message delivery."""
 
-from __future__ import annotations
-
 import random
 from functools import partial
-from typing import TYPE_CHECKING
 
 from scripts.tools.simulator.nemesis.plan import Fault
 from scripts.tools.simulator.network import GARBLINGS
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.nemesis.faults import Strike
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.nemesis.faults import Strike
+lazy from scripts.tools.simulator.world import World
 
 # The probability that a connection breaks when its partition starts, and again when it ends.
 BROKEN_SHARE = 0.5

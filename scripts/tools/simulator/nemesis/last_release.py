@@ -6,19 +6,14 @@ support, and compares its digest with the members' at each index. It also opens 
 installs a snapshot as the old release.
 """
 
-from __future__ import annotations
-
 import random
-from typing import TYPE_CHECKING
 
 from deskraft.node.raft.membership import ENTRY_PREFIX
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.release.import_release import last_release
 from scripts.tools.simulator.disk import SimDisk
 from scripts.tools.simulator.member import SimNode
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 
 class LastRelease:

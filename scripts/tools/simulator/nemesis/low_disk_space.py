@@ -7,17 +7,11 @@ The free space is below the reserve of `node.raft.disk_space` but above zero, so
 - Every request is eventually answered, which shows that the cluster has recovered.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from deskraft.statemachine.dispatch import grows
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.disk import LARGE_DISK_BYTES
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.clients import Operation
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.workloads.clients import Operation
+lazy from scripts.tools.simulator.world import World
 
 BEGINS, ENDS = 0.25, 0.7  # When low disk space starts and ends, as fractions of the fault phase.
 SEGMENTS_LEFT = 8

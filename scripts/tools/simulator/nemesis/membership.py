@@ -9,21 +9,16 @@ The `checker` module verifies that a member stops as removed only if a committed
 members of the final configuration are running at the end.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from deskraft.node.raft.membership import Change, Configuration
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.outage import FAULTS_END_SECONDS
 from scripts.tools.simulator.nemesis.plan import Fault
-
-if TYPE_CHECKING:
-    from deskraft.node.raft.effects import Changed
-    from scripts.tools.simulator.world import World
+lazy from deskraft.node.raft.effects import Changed
+lazy from scripts.tools.simulator.world import World
 
 LIFE_KINDS = ("add_learner", "promote", "remove_follower", "remove_leader", "replace", "two_operators")
 MAX_MACHINES = 9

@@ -10,12 +10,9 @@ Healing every fault before asking for a leader would hide a majority that cannot
 Testing For Liveness", 2023.)
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from itertools import combinations
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES
@@ -25,12 +22,10 @@ from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.nemesis.faults_network import cut_paths
 from scripts.tools.simulator.workloads.clients import Operation
-
-if TYPE_CHECKING:
-    from deskraft.node.raft.core import Core
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.settings import Distance
-    from scripts.tools.simulator.world import World
+lazy from deskraft.node.raft.core import Core
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.settings import Distance
+lazy from scripts.tools.simulator.world import World
 
 # A "deaf" member only sends, so it asks for pre-votes forever. A "mute" member only receives.
 # A member that is "partly" so has lost only some of those links.

@@ -1,17 +1,12 @@
 """Sets up the preconditions of failpoints that random faults rarely or never reach, in runs with `Settings.assists_failpoints`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from deskraft.node.archive import segments
 from scripts.tools.simulator.nemesis.plan import theme_of
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.settings import Settings
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.settings import Settings
+lazy from scripts.tools.simulator.world import World
 
 PURGE_SITES = ("data_directory.drop_all_but_newest:", "erasure.")
 SPARE_REMOVAL = "wal.SegmentedLog.try_to_prepare_spare:remove/"

@@ -7,11 +7,8 @@ release (`last_release`) matches the simulated old release.
 So that there is always a new feature to test, one existing feature is treated as new (`NEWS`), and an administrator uses it constantly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 from unittest.mock import patch
 
 from deskraft.node import upgrades
@@ -27,10 +24,8 @@ from deskraft.statemachine.versions import MIN_VERSION, SINCE, VERSION, VERSIONS
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.nemesis.last_release import LastRelease
 from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.member import SimNode
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.member import SimNode
+lazy from scripts.tools.simulator.world import World
 
 # OLD supports the versions of the last release. NEW supports one more, which is the working tree's unreleased version if it has one.
 OLD = Program("old", MIN_VERSION, ("",) * (max(RELEASED, default=VERSION) - MIN_VERSION + 1))

@@ -4,8 +4,6 @@ The workload always cancels bookings that conflict with a new assignment. After 
 seat and date that an assignment holds.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable
 from itertools import groupby

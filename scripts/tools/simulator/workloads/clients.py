@@ -4,12 +4,9 @@ Clients retry with the same idempotency key when an outcome is unknown, and make
 has one session, which moves between members and carries the highest log index that it has seen.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -30,15 +27,13 @@ from scripts.tools.members.virtual import EPOCH_MS, ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.settings import Settings
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 BOOTSTRAP_AT = 1.5
 READ_SHARE = 0.25
 CANCEL_SHARE = 0.2
 # The start of the first bookable day, in five-minute cells.
-FIRST_DAY = (EPOCH_MS // 300_000 // 288 + 2) * 288
+FIRST_DAY: int = (EPOCH_MS // 300_000 // 288 + 2) * 288
 DAY_CELLS = 24 * 8
 STALE_SHARE = 0.3  # The fraction of reads that allow stale data.
 FLOOR_SHARE = 0.7  # The fraction of stale reads that require the highest index that their session has seen.

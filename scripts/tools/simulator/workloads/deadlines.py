@@ -1,7 +1,5 @@
 """Checks from the event feed that no-shows are released neither early nor straight after an outage."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from deskraft.statemachine.accounts.audit.model import ActNoted

@@ -1,7 +1,5 @@
 """Changes to a space whose affected bookings are processed in later log entries, and a check that no such booking is missed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import replace

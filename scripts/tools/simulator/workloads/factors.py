@@ -1,7 +1,5 @@
 """The second-factor workload. Users build their proofs from a member's state, and sometimes replay an old proof or omit it."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Iterator

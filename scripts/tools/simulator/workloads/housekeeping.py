@@ -5,12 +5,9 @@ The world's checks compare the members' states and snapshots, so they find a com
 Settings that would lock out the other workloads' users get harmless values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from hashlib import sha256
 from itertools import count
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -73,9 +70,7 @@ from scripts.tools.simulator.workloads.assignments import FIRST
 from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation
 from scripts.tools.simulator.workloads.sso import PROVIDER
 from scripts.tools.simulator.workloads.user_actions import FOR_EVER_MS, HEAD, LATER
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 ATTIC, ZONE, OFFSETS = "attic", "Africa/Abidjan", ((0, 0),)  # No other workload uses this time zone.
 BOOKED_DAYS = (LATER + 288, LATER + 576)  # These days follow the only day of the fixed desk.

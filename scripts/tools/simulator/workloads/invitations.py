@@ -1,11 +1,8 @@
 """The invitation workload: administrators import users and invite them repeatedly, while invitees use old and new links."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from hashlib import sha256
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine.accounts.personal_invitations.model import (
     AcceptInvitation,
@@ -18,9 +15,7 @@ from deskraft.statemachine.imports.model import ImportPeople, NewGroup, NewPerso
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.user_actions import Chosen, Person
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.product import Act
+lazy from scripts.tools.simulator.workloads.product import Act
 
 NEWCOMERS = "newcomers"  # The group of the imported users, created by the first import.
 RECENT = 4  # Only this many of the newest accounts and links are used, so that commands collide.

@@ -1,10 +1,7 @@
 """The recurring-meeting workload, in the space of `rooms`: users book series, change titles and attendees, and decline whole series."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.approval.held_places import place_of
@@ -24,9 +21,7 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.rooms import CAPACITIES, HOURS, ROOMS, edit_with, some_invitations
 from scripts.tools.simulator.workloads.user_actions import LATER, Chosen
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.product import Act
+lazy from scripts.tools.simulator.workloads.product import Act
 
 # The dates of a series; single meetings use the day before the first.
 DAYS = tuple(LATER + CELLS_PER_DAY * day for day in range(1, 4))

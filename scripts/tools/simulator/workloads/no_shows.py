@@ -1,7 +1,5 @@
 """The workload in which staff mark no-shows, free seats, and restore no-shows."""
 
-from __future__ import annotations
-
 import random
 
 from deskraft.statemachine.booking.bookings.history import is_checked_in

@@ -1,12 +1,9 @@
 """The prepaid-pass workload: administrators require, grant and correct passes for the annex and the rooms while users book."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Iterator
 from datetime import date
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -42,9 +39,7 @@ from scripts.tools.simulator.workloads.user_actions import (
     some_place,
     windows_under,
 )
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.product import Act
+lazy from scripts.tools.simulator.workloads.product import Act
 
 TEAM = "team"
 GRANT_MINUTES = 90  # Minutes per grant of hours; small, so that a booking is paid from several grants.

@@ -9,11 +9,8 @@ The workload uses its own spaces and users, so the linearizability history conta
 checks its guarantees against the event feed and the responses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.registration.model import RegisterUser
@@ -65,9 +62,7 @@ from scripts.tools.simulator.workloads.user_actions import (
     regular,
     zone_keeper,
 )
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 REGULARS = ("r1", "r2", "r3", "r4")
 GRACE_MINUTES = 3

@@ -4,10 +4,8 @@ The feed is replayed into a simple model that shares no code with the rules. The
 user's bookings and the waitlist order. Every event must have been allowed at its position in the feed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -68,9 +66,7 @@ from scripts.tools.simulator.workloads.deferral import OwedBookings
 from scripts.tools.simulator.workloads.quotas import Held, Quotas, Range
 from scripts.tools.simulator.workloads.transfers import originals
 from scripts.tools.simulator.workloads.user_actions import ANNEX, HEAD, HOURS, closed_days, opening_of
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.product import Act
+lazy from scripts.tools.simulator.workloads.product import Act
 
 EventPosition = tuple[int, int]
 ALWAYS = (0, 1 << 40)

@@ -4,8 +4,6 @@ The second of the annex's three days is both a Sunday and the first of a month, 
 count different bookings.
 """
 
-from __future__ import annotations
-
 import random
 from typing import cast
 

@@ -5,10 +5,7 @@ They use their own random stream, so they do not change the run. The final check
 members' feed: no event is missing, duplicated, reordered or altered, and every event belongs to a committed entry.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
-from typing import TYPE_CHECKING
 
 from deskraft.api.delivery.events.hub import first_message
 from deskraft.statemachine.accounts.users.model import AccountErased
@@ -16,9 +13,7 @@ from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition, 
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 READERS = 4
 READ_EVERY_SECONDS = 0.25

@@ -1,7 +1,5 @@
 """The meeting workload, in a space with two rooms: users book, invite, move, cancel and decline while accounts are blocked and erased."""
 
-from __future__ import annotations
-
 import random
 
 from msgspec.structs import replace

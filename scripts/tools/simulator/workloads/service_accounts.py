@@ -1,11 +1,8 @@
 """The service-account workload: service accounts book with API tokens while an administrator revokes tokens and rotates keys."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from hashlib import sha256
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
 from deskraft.statemachine.accounts.sso_settings.model import Sealed
@@ -29,9 +26,7 @@ from scripts.tools.simulator.workloads.user_actions import (
     some_place,
     windows_under,
 )
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.product import Act
+lazy from scripts.tools.simulator.workloads.product import Act
 
 
 def program(head: Person, name: str, state: State, rng: random.Random) -> tuple[Person, Chosen]:

@@ -5,11 +5,9 @@ restored from its own snapshot and must return the same results, just as a resta
 running.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, cast
+from typing import cast
 
 from deskraft.statemachine.protocol import Envelope, attributed, encode_batch, encode_envelope
 from deskraft.statemachine.state import State, restore
@@ -19,9 +17,7 @@ from scripts.tools.simulator.events import Timeline, stream
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation, preparations
 from scripts.tools.simulator.workloads.product import Product
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 ENTRY_SECONDS = 0.05  # The interval between log entries; requests within it share an entry.
 ACT_SECONDS = 0.01

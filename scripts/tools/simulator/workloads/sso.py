@@ -5,11 +5,8 @@ session in its lifetime, no session lacks the required group or outlives a log-o
 account, and each log-in has exactly one record in an intact security log.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -28,9 +25,7 @@ from deskraft.wire.security_log import SecurityRecordView
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation
 from scripts.tools.simulator.workloads.user_actions import FOR_EVER_MS, HEAD
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.world import World
+lazy from scripts.tools.simulator.world import World
 
 SUBJECTS = ("v1", "v2", "v3")
 SESSION = "s-doorkeeper"

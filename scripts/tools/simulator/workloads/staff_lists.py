@@ -1,10 +1,7 @@
 """The staff list workload: lists change, swap and reuse the addresses of the invited users, and block and unblock them."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine.accounts.personal_invitations.model import AcceptInvitation, InvitePeople
 from deskraft.statemachine.accounts.users.model import Listing
@@ -13,9 +10,7 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.simulator.workloads.invitations import NEWCOMERS, RECENT
 from scripts.tools.simulator.workloads.user_actions import Chosen
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.product import Act
+lazy from scripts.tools.simulator.workloads.product import Act
 
 LEAVING_SHARE = 0.15
 

@@ -1,15 +1,9 @@
 """Pairs the bookings that a transfer makes with those that it cancels, so that the checkers can judge a copy by its original."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.booking.bookings.model import BookingCancelled, SeatBooked
 from deskraft.statemachine.state import State
-
-if TYPE_CHECKING:
-    from scripts.tools.simulator.workloads.product import Act
+lazy from scripts.tools.simulator.workloads.product import Act
 
 
 def originals(acts: list[Act], state: State) -> dict[str, str]:

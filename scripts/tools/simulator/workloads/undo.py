@@ -1,7 +1,5 @@
 """The workload that undoes cancellations, of desks, meetings and dates of series."""
 
-from __future__ import annotations
-
 import random
 
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid

@@ -5,8 +5,6 @@ been reset. Actions are chosen from one member's possibly stale state, so a dry 
 on another.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """API tests of how bookings are charged to passes, with at least one example for each row of the manual's charging table."""
 
-from __future__ import annotations
-
 import csv
 from collections import Counter
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of monthly plans and monthly limits through the API. `tests/statemachine/test_monthly_plans.py` tests the renewal at scale."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

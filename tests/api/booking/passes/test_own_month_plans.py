@@ -1,7 +1,5 @@
 """Tests of own-month plans and of the reasons for `no-pass`. `tests/api/invariants/test_own_month.py` tests their arithmetic."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """The set-up on the owner's page, with the page's own table, gives no hours away."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for warnings when a change waives passes or ends fixed desks, and for suggestions that prefer free seats."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for how passes are charged and refunded when bookings are created, changed and ended through the API."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from urllib.parse import quote

@@ -1,7 +1,5 @@
 """The error for a date range that is too long names the longest range that the endpoint accepts."""
 
-from __future__ import annotations
-
 import re
 from datetime import date, timedelta
 

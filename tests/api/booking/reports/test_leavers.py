@@ -1,7 +1,5 @@
 """The reports leave out a leaver's desks after the last day, and freeing those desks changes no figure."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.api.support.imports import assert_valid_state

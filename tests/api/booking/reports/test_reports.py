@@ -1,7 +1,5 @@
 """Tests for occupancy and booking reports, including 23- and 25-hour days and time zones with half-hour offsets."""
 
-from __future__ import annotations
-
 import csv
 import io
 import random

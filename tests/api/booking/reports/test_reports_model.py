@@ -1,7 +1,5 @@
 """Compare all reports and presence views with a naive model that records each seat's occupant for every minute."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from datetime import UTC, date, datetime, timedelta

@@ -1,7 +1,5 @@
 """Tests that reports count the time for which a booking actually ran, both before and after archiving."""
 
-from __future__ import annotations
-
 import pytest
 
 from deskraft.statemachine.protocol import encode_batch

@@ -1,7 +1,5 @@
 """Tests for recurrence rules and series over HTTP, including DST changes and the result for each date."""
 
-from __future__ import annotations
-
 from datetime import date, datetime, time
 from zoneinfo import ZoneInfo
 

@@ -1,7 +1,5 @@
 """Approval checks: which bookings and changes need approval, and the effect of approving, declining or letting a request expire."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Fixed desk checks: no operation can book an assigned desk, and released days and ended assignments go to the waitlist."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """Steps that create single bookings, and the check that every seat and time granted by any operation obeys the rules."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Moving, extending, shortening, ending and cancelling a booking."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hypothesis import strategies as st

@@ -3,8 +3,6 @@
 The checks compute no prices, so they cannot share a pricing bug with the product.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import timedelta
 

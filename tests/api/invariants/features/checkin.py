@@ -1,7 +1,5 @@
 """Check-in, and the release of no-shows."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from hypothesis.stateful import precondition, rule

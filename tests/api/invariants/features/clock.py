@@ -1,7 +1,5 @@
 """Steps that advance the clock, either firing each timer when it is due or simulating a cluster outage."""
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 

@@ -1,7 +1,5 @@
 """Desk hour checks: the models of room hours applied to desks, with races, Undo, the waitlist, policy switches and monthly plans."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from datetime import timedelta
 

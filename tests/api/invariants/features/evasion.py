@@ -3,8 +3,6 @@
 Independent random steps rarely hit the same booking while that booking is at a limit.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hypothesis import strategies as st

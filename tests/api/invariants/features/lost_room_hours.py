@@ -1,7 +1,5 @@
 """Checks of room hours that the office takes: a small model predicts, to five minutes, what each disrupted meeting costs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Suggestions, alternatives and free slots: check every offer against the model, then book one offer."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hypothesis.stateful import precondition, rule

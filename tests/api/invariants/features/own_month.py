@@ -1,7 +1,5 @@
 """Own-month plan checks: no order of bookings, moves, renewals and stops gets an hour free unreported, or charges one twice."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from collections import Counter
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Day pass checks: the model computes the dates that each booking must pay for, and the cluster must have spent exactly those passes."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from datetime import date, timedelta

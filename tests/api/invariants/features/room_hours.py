@@ -1,7 +1,5 @@
 """Room hour checks: a separate small model predicts the cost of each room booking and each member's balance."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from hypothesis import strategies as st

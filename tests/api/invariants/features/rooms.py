@@ -2,8 +2,6 @@
 booking list shows.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from hypothesis import strategies as st

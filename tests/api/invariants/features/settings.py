@@ -1,7 +1,5 @@
 """Steps that change settings: policies, zones, groups, personal limits, opening hours, closures, seats and members' deputies."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Steps that create, move or cancel several bookings in one request: baskets, series, days off and imports."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

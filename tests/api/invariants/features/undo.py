@@ -3,8 +3,6 @@
 An immediate undo must leave the model as it was. After five minutes, the other features check the booking as they check a new one.
 """
 
-from __future__ import annotations
-
 from hypothesis.stateful import precondition, rule
 
 from tests.api.invariants.machine import Cause, Invariant, Machine, has_bookings, pick_from, picks, roles

@@ -1,7 +1,5 @@
 """Waitlist checks: no entry is dropped without a reason, and no member keeps waiting for a seat that the member could book."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Sample deliveries for the broker, and signing keys and a payload for webhooks."""
 
-from __future__ import annotations
-
 import json
 
 from deskraft.node.config.keyring import Keyring

@@ -1,7 +1,5 @@
 """Sends mail to a test SMTP server: single messages, or all that a `World`'s events cause."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
