@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from deskraft.wire.expiries import RENEWAL_PAGE, tells_of_expiry
 from deskraft.wire.refusals import CURRENT_SECONDS, NO_CONNECTION
-lazy from deskraft.wire.survey import Survey
+from deskraft.wire.survey import Survey
 lazy from deskraft.wire.verdict import SLOW_LINE
 
 MTU_HINT = "A wrong MTU between the nodes lets heartbeats through, but no large entry"

@@ -18,7 +18,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from deskraft.client.models import Session
-lazy from deskraft.client.private_files import write_private
+from deskraft.client.private_files import write_private
 
 FILE_NAME = "session.json"
 MAX_LOGINS = 20  # Beyond this limit, the oldest stored log-ins are evicted.

@@ -9,9 +9,9 @@ from collections.abc import Collection, Iterable, Sequence
 from deskraft.wire.cluster import ClusterStatus, ExpiryView, FailureView, NodeProblemView, VerdictView
 from deskraft.wire.expiries import expiry_texts
 from deskraft.wire.failures import failure_phrases
-lazy from deskraft.wire.survey import LAG_ENTRIES as LAG_ENTRIES
-lazy from deskraft.wire.survey import Alarms as Alarms
-lazy from deskraft.wire.survey import Survey as Survey
+from deskraft.wire.survey import LAG_ENTRIES as LAG_ENTRIES
+from deskraft.wire.survey import Alarms as Alarms
+from deskraft.wire.survey import Survey as Survey
 
 SLOW_SYNC_SECONDS = 0.02  # With slower syncs, the doctor warns, and a leader looks for a successor.
 SLOW_LINE = "has a slow line, with round trips of over 520 ms"  # The limit is in `node.health.links`.

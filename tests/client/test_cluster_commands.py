@@ -322,7 +322,7 @@ def test_invalid_cluster_arguments_exit_with_code_2(deskraft: Shell, arguments: 
 def test_cluster_commands_report_rejected_requests_and_unreachable_server(
     deskraft: Shell, node: FakeNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("deskraft.client._transport.DEFAULT_DEADLINE_SECONDS", 1.0)
+    monkeypatch.setattr("deskraft.client.cli.context.DEFAULT_DEADLINE_SECONDS", 1.0)
     node.on(f"POST {MEMBERS}", problem(409, "address-taken", detail="h4:8001 belongs to n2"))
     result = deskraft("cluster", *ADD, "--json")
     assert result.exit_code == 1

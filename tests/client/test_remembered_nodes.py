@@ -41,7 +41,7 @@ def orphan(tmp_path, node):
 
 @pytest.fixture
 def short_deadline(orphan, monkeypatch):
-    monkeypatch.setattr("deskraft.client._transport.DEFAULT_DEADLINE_SECONDS", 0.3)
+    monkeypatch.setattr("deskraft.client.cli.context.DEFAULT_DEADLINE_SECONDS", 0.3)
 
 
 @pytest.mark.parametrize("command", ["whoami", "cluster status", "cluster members"])

@@ -84,7 +84,9 @@ def recover(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, source: str, *flags
     """Run `deskraft cluster recover --from source` for a stopped cluster of n1 to n3."""
     monkeypatch.setattr("deskraft.offline.recover.read_config", lambda _: config_for(tmp_path / "data"))
     monkeypatch.setattr("deskraft.offline.recover._refuse_running", lambda *_: None)
-    monkeypatch.setattr(recovery, "best_survivor", partial(best_survivor, segment_bytes=SEGMENT_BYTES))
+    monkeypatch.setattr(
+        "deskraft.offline.recover.best_survivor", partial(best_survivor, segment_bytes=SEGMENT_BYTES)
+    )
     return CliRunner().invoke(main, ["cluster", "recover", "--from", str(tmp_path / source), "--yes", *flags])
 
 

@@ -50,7 +50,7 @@ def workstation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("deskraft.offline.recover._refuse_running", lambda *_: None)
     monkeypatch.setattr(running_cluster, "running_at", AsyncMock(return_value=[]))
     monkeypatch.setattr(
-        recovery, "best_survivor", partial(recovery.best_survivor, segment_bytes=SEGMENT_BYTES)
+        "deskraft.offline.recover.best_survivor", partial(recovery.best_survivor, segment_bytes=SEGMENT_BYTES)
     )
     assert deskraft("init --name test --host h1 --host h2 --host h3").exit_code == 0
     edit_config("/var/lib/deskraft", "data")

@@ -131,7 +131,7 @@ def test_recover_needs_more_than_yes_to_permit_the_leap(
     monkeypatch: pytest.MonkeyPatch, survivors: int, options: str, typed: str, expected: str
 ) -> None:
     monkeypatch.setattr(
-        recovery, "best_survivor", partial(recovery.best_survivor, segment_bytes=SEGMENT_BYTES)
+        "deskraft.offline.recover.best_survivor", partial(recovery.best_survivor, segment_bytes=SEGMENT_BYTES)
     )
     for number in range(1, survivors + 1):
         directory_with_bookings(Path("saved"), number, 2, members=MEMBERS)

@@ -67,7 +67,7 @@ def test_version_stays_that_of_the_start_when_the_files_are_updated(
 
 def test_cli_also_prefers_newer_time_zone_database(monkeypatch: pytest.MonkeyPatch) -> None:
     calls = []
-    monkeypatch.setattr("deskraft.timezone_data.prefer_newer_timezone_data", lambda: calls.append(1))
+    monkeypatch.setattr("deskraft.console.prefer_newer_timezone_data", lambda: calls.append(1))
     assert CliRunner().invoke(main, ["seats", "--help"]).exit_code == 0
     assert calls == [1]
 

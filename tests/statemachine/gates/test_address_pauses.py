@@ -410,7 +410,7 @@ def test_reset_link_of_a_returner_waits_for_the_upgrades_step_and_then_fails():
     while len(world.state.audit):
         world.state.audit.evict_one()
     assert world.do(AskReset("reset", secret, "ada", "")).ok
-    upgraded(world)
+    upgraded(world, 12)
     log_in = OpenSession("during", "ada", "hash", "", HOUR_MS)
     outcomes = world.batch(world.envelope(FinishReset(secret, "new hash")), world.envelope(log_in))
     assert [outcome.code for outcome in outcomes] == ["busy", "ok"]
