@@ -8,5 +8,6 @@
 | `runs` | turns a seed into steps, plays them, and shrinks a failing run |
 
 Unlike `tests/api/invariants`, the audit predicts nothing: it accepts any refusal, and only compares public
-reads. None of these modules imports the product. Every exception to a property is a sentence of the manual.
+reads. None of these modules imports the product. Every exception to a property is a sentence of the manual,
+and goes through `Office.excuses`, which counts its uses.
 """

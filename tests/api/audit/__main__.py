@@ -14,7 +14,7 @@ def main():
     parser.add_argument("--shrink", metavar="CHECK", help="print the fewest requests that fail this check")
     parser.add_argument("--log", action="store_true", help="print the requests of each seed that fails")
     options = parser.parse_args()
-    failed, reached = 0, Counter()
+    failed, reached, exceptions = 0, Counter(), Counter()
     for seed in range(options.first, options.first + options.seeds):
         office = play(seed)
         if options.shrink in office.violations:
@@ -26,7 +26,11 @@ def main():
         print(f"seed {seed}: {len(office.violations) or 'no'} violations", file=sys.stderr)
         failed += bool(office.violations)
         reached += office.reached
+        exceptions.update(office.exceptions)
     print("Reached:", ", ".join(f"{name} ({count})" for name, count in sorted(reached.items())))
+    print("Exceptions used:")
+    for name, count in exceptions.most_common():
+        print(f"{count:8} {name}")
     print(f"{failed} of {options.seeds} seeds violate a property.")
     return 1 if failed else 0
 

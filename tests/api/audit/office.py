@@ -45,6 +45,7 @@ class Office:
         self.ids = self.cluster.ids
         self.log = []  # The writes and their answers, for a person who reads a failure.
         self.reached = Counter()
+        self.exceptions = Counter()  # How often each exception to a property was used.
         self.violations = {}  # The first violation of each check.
         self._answers = {}
 
@@ -92,6 +93,11 @@ class Office:
     def require(self, holds, check, details):
         if not holds:
             self.violations.setdefault(check, f"{self.now:%a %d %b %H:%M}: {details}")
+
+    def excuses(self, exception, applies):
+        """Count a use of an exception to a property, and return `applies`."""
+        self.exceptions[exception] += bool(applies)
+        return applies
 
     @property
     def today(self):

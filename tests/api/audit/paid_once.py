@@ -144,24 +144,25 @@ class PaidOnce:
         office = self.office
         start, end = span_of(booking)
         full = 1 if unit == "day" else (end - start) / HOUR
-        if login not in office.people:
+        if office.excuses("the owner was deleted", login not in office.people):
             return 0, full
         is_charged_anyway = unit == "room_hour" and office.charges_rooms
         flat = {False} if is_charged_anyway else self.flat[day, login]
         stays_paid = self.was_in_company.intersection(office.givers.get(booking["id"], ()))
-        if unit != "room_hour" and office.is_gone_on(login, day):
+        if office.excuses("a desk after a last day", unit != "room_hour" and office.is_gone_on(login, day)):
             return 0, 0 if office.is_blocked(login) else full
         if flat == {True} and self.blocked[day, login] == {False} and not office.is_gone_on(login, day):
             office.reached["used time lies in a flat rate"] += 1
-            return 0, full if stays_paid else 0
+            return 0, full if office.excuses("a company's hours stay with a booking", stays_paid) else 0
         is_excused = (
-            True in flat  # The flat rate began, ended or was paused on that date.
-            or booking["note"] == PAID_ELSEWHERE
-            or (unit == "day" and self._has_prepaid_day(day, login))
-            or booking["seat_id"] in office.disrupted.get(day, ())
-            or self._is_replacement(day, login, booking)
+            office.excuses("a flat rate began, ended or paused that day", True in flat)
+            or office.excuses("imported as paid", booking["note"] == PAID_ELSEWHERE)
+            or office.excuses("shares an imported day", unit == "day" and self._has_prepaid_day(day, login))
+            or office.excuses("lost time", booking["seat_id"] in office.disrupted.get(day, ()))
+            or office.excuses("a replacement", self._is_replacement(day, login, booking))
+            or office.excuses("released or declined", booking["status"] not in ("completed", "cancelled"))
         )
-        if is_excused or booking["status"] not in ("completed", "cancelled"):
+        if is_excused:
             return 0, full
         if booking["status"] == "completed":
             return full, full
@@ -189,7 +190,9 @@ class PaidOnce:
             or "promoted" in kinds  # A late promotion is free until its check-in.
             or kinds - {"cancelled", "reinstated"} == {"requested"}  # The booking was never approved.
         )
-        return 0 if is_free else 1 if unit == "day" else (cancelled_at - start) // HOUR
+        if self.office.excuses("a free cancellation after the start", is_free):
+            return 0
+        return 1 if unit == "day" else (cancelled_at - start) // HOUR
 
     def _is_replacement(self, day, login, booking):
         """Return whether the booking may stand in for a broken fixed desk, or was moved from a broken seat."""
@@ -206,6 +209,7 @@ class PaidOnce:
         office = self.office
         total, _ = office.report(FIRST_DAY - DAY, HORIZON)
         has_held_desks = any(office.profile(login).get("desks_end_at") for login in office.people)
+        office.excuses("a leaver's held desks are in no sum", has_held_desks)
         self._read_ledger()
         for unit in ("room_hour",) if has_held_desks else self.units:
             balances = [each for each in office.balances() if each["unit"] == unit]
@@ -268,8 +272,9 @@ class PaidOnce:
                 for sale in row.get("sales", ())
                 if sale["date"] > last_day
                 and sale["kind"] in ("plan", "not_covered")
-                and not (
-                    sale["kind"] == "not_covered" and sale["unit"] == "room_hour" and sale["date"] in meetings
+                and not office.excuses(
+                    "a leaver's own meeting is billed",
+                    (sale["kind"], sale["unit"]) == ("not_covered", "room_hour") and sale["date"] in meetings,
                 )
             ]
             office.require(not billed, "nothing is billed after a last day", (login, last_day, billed))
@@ -287,6 +292,7 @@ class PaidOnce:
         may_change = (
             returned | deleted | ({COMPANY} if returned else set()) | ({"anonymous"} if deleted else set())
         )
+        office.excuses("an undone last day or a deletion may change a finished month", may_change)
         first = FIRST_DAY.replace(day=1)
         while at(_last_of_month(first) + DAY, 9) <= office.now:  # The month has then ended in the west too.
             total, rows = office.report(first, _last_of_month(first))

@@ -72,9 +72,10 @@ def import_again(office, file):
         office.reached[f"{file.kind} imported again"] += 1
         _supersede(office, file)
     for (holder, subject), after in _facts(office).items():
-        if holder not in excused:
+        is_changed = before[holder, subject] != after
+        if not office.excuses(f"a second import of {file.kind} may change", is_changed and holder in excused):
             details = f"{holder}'s {subject}: {before[holder, subject]} became {after}"
-            office.require(before[holder, subject] == after, f"a second import of {file.kind}", details)
+            office.require(not is_changed, f"a second import of {file.kind}", details)
 
 
 def _excused_now(office, file):
