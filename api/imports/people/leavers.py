@@ -14,7 +14,7 @@ from deskraft.api.core.local_time import LAST_YEAR
 from deskraft.api.imports.reader import times
 from deskraft.api.imports.reader.columns import LEAVING_FIELDS, field_of
 from deskraft.api.imports.reader.errors import LineError, shortened
-from deskraft.api.imports.reader.table import Row
+from deskraft.api.imports.reader.table import DAY_NUMBER, Row
 from deskraft.api.imports.reader.vocabulary import key_of, meaning
 
 _NO_DATE_BEFORE = date(1971, 1, 1)  # Other systems write 1900-01-01 or 1970-01-01 for "no date".
@@ -119,6 +119,8 @@ def _read(row: Row, name: str, today: date, overruled_day: Callable[[], int]) ->
         return "stays"
     if is_about_leaving and (meaning("end", text) or key_of(text[:100]).startswith(_EMPTY_DATES)):
         return "stays"
+    if is_about_leaving and DAY_NUMBER.fullmatch(text):
+        raise row.invalid_time(name)
     detail = f"does {repr(shortened(text)) if text else 'an empty cell'} mean that the person has left?"
     if is_about_leaving and (written := times.parse(text)) and written.dates:
         readings = written.dates.values()

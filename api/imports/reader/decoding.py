@@ -70,6 +70,8 @@ def _encoding_of(data: bytes, answer: str) -> str:
         return "utf-8"
     if is_encoding(answer):
         return answer
+    if guess == "iso-8859-16":  # A Czech list in Windows-1250 and an Italian one can have the same bytes.
+        raise _question(data, "")
     is_western = guess in ("iso-8859-1", "iso-8859-15") or text == data.decode("latin-1")
     if used == guess and (guess in _TRUSTED_GUESSES or (is_western and not re.search(b"[\x80-\x9f]", data))):
         return guess if guess in _TRUSTED_GUESSES else "windows-1252"

@@ -59,7 +59,8 @@ _BREAK = re.compile(r"[\t-\r\x85\u2028\u2029]")
 _PADDING = " \xa0\u2007\u2009\u202f\u3000\u200b\u200e\u200f\u202a\u202c\u2060\ufeff\x1a"
 _RULING = "\t\r\n`=–—-"
 _SPREADSHEET_ERROR = re.compile(r"#(?:N/A|NV|Н/Д|DIV/0!|ДЕЛ/0!|[A-ZА-Я]{3,7}[!?]|#{3,})")
-_SERIAL = re.compile(r"\d{5}(?:[.,]\d{1,20})?")
+# A date as a spreadsheet stores it. 2958465 is 31.12.9999.
+DAY_NUMBER = re.compile(r"(?:\d{5}|2958465)(?:[.,]\d{1,20})?")
 # Dates from this year on mean "no end date", which other systems write as 31.12.9999 or similar.
 _NEVER_YEAR = 2999
 
@@ -177,7 +178,7 @@ class Row:
         )
         if not self.get(name):
             detail = "a date or time is missing"
-        elif _SERIAL.fullmatch(self.get(name)):
+        elif DAY_NUMBER.fullmatch(self.get(name)):
             detail = f"{self.get(name)} is a spreadsheet's day number: format the column as dates"
         return self.error(name, "invalid-time", detail)
 

@@ -187,13 +187,14 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
     },
     "closures": {
         "space": _SPACE,
-        "first": f"first, first day, первый день, erster tag, {_FIRST_DATE}, {DATE}, dates, даты, период, {FROM}",
+        "first": f"first, first day, первый день, erster tag, {_FIRST_DATE}, {DATE}, dates, даты, период, "
+        f"holiday date, дата праздника, {FROM}",
         "last": f"last, last day, последний день, letzter tag, {_LAST_DATE}, {UNTIL}",
         "opens": f"opens, open, opening, opens at, opening time, открытие, время открытия, начало работы, öffnet, öffnung, {_START_TIME}",
         "closes": f"closes, close, closing, closes at, closing time, закрытие, время закрытия, конец работы, schließt, schließung, {_END_TIME}",
         "hours": f"hours, opening hours, часы, часы работы, время работы, режим работы, öffnungszeiten, öffnungszeit, {_TIME}",
-        "reason": f"reason, name, holiday, причина, название, праздник, grund, anlass, feiertag, bezeichnung, {_NOTE}, "
-        "description, описание, beschreibung",
+        "reason": "reason, name, holiday, holiday name, причина, название, праздник, название праздника, "
+        f"grund, anlass, feiertag, bezeichnung, {_NOTE}, description, описание, beschreibung",
         "kind": "kind, вид, art",
         "status": _STATUS,
         "active": _ACTIVE,
@@ -210,6 +211,8 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
     "booking": {
         "confirmed": "confirmed, approved, booked, active, expected, here, not here yet, подтверждена, подтверждено, подтверждён, "
         "утверждённый, утверждена, забронировано, активна, ждём, на месте, ещё нет, bestätigt, genehmigt, gebucht, erwartet, "
+        "reserved, accepted, scheduled, upcoming, checked in, забронирована, зарезервировано, зарезервирована, "
+        "запланировано, запланирована, reserviert, angenommen, geplant, eingecheckt, "
         "@history.csv.confirmed, @desk.csv.confirmed, @desk.csv.here, @desk.csv.late",
         "completed": "completed, finished, завершена, завершено, закончилась, abgeschlossen, beendet, @history.csv.completed, "
         "@desk.csv.completed",

@@ -148,3 +148,25 @@ async def test_passes_go_to_no_namesake_or_stranger_and_a_login_outranks_a_name(
     assert [line["code"] for line in view["lines"]] == ["ambiguous-holder", "unknown-holder", "one-holder"]
     table = "Name;Login;Team;Balance\nanna;berg;;1\nFlex plan;;Dev;2\n"
     assert await previewed(node, "passes", table, "login", "group") == [("berg", ""), ("", "dev")]
+
+
+@pytest.mark.parametrize(
+    "status", ["Reserved", "Accepted", "Scheduled", "Upcoming", "Checked in", "Checked-In"]
+)
+async def test_live_status_is_booked_beside_a_cancelled_row(node, status):
+    table = f"Desk,Date,Guest,Status\nA1,{DAY},Vera,{status}\nA2,{DAY},Nora,Cancelled\n"
+    view = await import_table(node, "bookings", table)
+    assert (view["added"], view["skipped_by_reason"]) == (1, {"cancelled": 1})
+
+
+async def test_headings_holiday_date_and_holiday_name_are_known(node):
+    view = await import_table(node, "closures", f"Holiday Name,Holiday Date\nFounders’ Day,{DAY}\n")
+    assert [column["field"] for column in view["reading"]["columns"]] == ["reason", "first"]
+    assert view["added"] == 1
+
+
+@pytest.mark.parametrize("number", ["47484", "47484,5", "45000.0", "2958465"])
+async def test_leaving_date_saved_as_a_day_number_asks_for_a_date(node, number):
+    (line,) = (await import_table(node, "people", f"Login;Leaving date\nberg;{number}\n"))["lines"]
+    assert (line["code"], line["question"]) == ("invalid-time", "")
+    assert "format the column as dates" in line["detail"]

@@ -73,6 +73,15 @@ def test_western_list_is_read_or_causes_a_question():
     assert found["read"] > LISTS / 3
 
 
+def test_central_european_list_is_never_read_as_western():
+    czech = ("Marek Klement Pavel Jiří Zdeněk Tomáš", "Bláha Tůma Vacek Novák Dvořák Černý Kůrka")
+    lists = [[name_of(random.Random(seed * 3 + at), czech) for at in range(3)] for seed in range(LISTS)]
+    lists.append(["Marek Bláha", "Klement Tůma", "Pavel Vacek"])
+    for names in lists:
+        text = "name;email\r\n" + "".join(f"{name};user{at}@example.org\r\n" for at, name in enumerate(names))
+        assert outcome_of(text, "windows-1250") in ("read", "asks, windows-1252 first"), names
+
+
 def test_saved_answer_reads_every_western_list():
     assert outcomes(western_list, "windows-1252", answer="windows-1252") == {"read": LISTS}
 

@@ -36,7 +36,7 @@ _NEXT = {
     "unknown-group": "For people, --create-groups creates the missing groups.",
     "unknown-space": "Choose the space with --space ID.",
     "no-pass": "If the bookings are paid for already, add --paid.",
-    "unknown-status": "To leave the column out: --column HEADING=",
+    "unknown-status": "Correct the cell: write confirmed to book the row, or cancelled to skip it.",
 }
 _LATER = "later"  # The choice that leaves a held row's question open.
 _UNCHANGED_SHOWN = 3
