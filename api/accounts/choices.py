@@ -7,7 +7,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import error_of, execute_resolved, submit
 from deskraft.api.auth.login_names import login_key_of
-from deskraft.api.auth.person_lookup import MayKnow, known_to, person_named
+from deskraft.api.auth.person_lookup import UNKNOWN_NAME, MayKnow, known_to, person_named
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.problems import ApiError
@@ -160,11 +160,10 @@ async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Respo
     try:
         return await _name_people(context, body, SetDeputies)
     except ApiError as refusal:
-        if (
-            refusal.code != "user-not-found"
-            or check_registration(context.services.replica.state, b"") is None
-        ):
+        if refusal.code != "user-not-found":
             raise
+        if check_registration(context.services.replica.state, b"") is None:
+            raise ApiError(refusal.code, UNKNOWN_NAME) from None
         detail = (
             "No user with that login is visible to you. Check the login, or ask them to share where they sit."
         )

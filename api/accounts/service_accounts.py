@@ -9,6 +9,7 @@ from deskraft.api.accounts import tokens
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
@@ -26,6 +27,13 @@ class ServiceAccountBody(Body, frozen=True):
     login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
     description: Annotated[str, Meta(max_length=200)] = ""
     role: Role = "user"
+    as_deputy: Annotated[
+        bool,
+        Meta(
+            description="As staff of a space, the account is every member's deputy there, and has none of "
+            "staff's exemptions. This cannot be changed later."
+        ),
+    ] = False
 
 
 ROUTES = Routes()
@@ -44,7 +52,15 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
         user = state.accounts.users[service.user_id]
         blocked, token_views = is_blocked(state, user.id), tokens.tokens_of(state, user.id)
         items.append(
-            ServiceAccountView(user.id, user.login, user.role, service.description, blocked, token_views)
+            ServiceAccountView(
+                id=user.id,
+                login=user.login,
+                role=user.role,
+                description=service.description,
+                blocked=blocked,
+                tokens=token_views,
+                as_deputy=service.as_deputy,
+            )
         )
     return json_response(ServiceAccountsView(items), context.index)
 
@@ -59,8 +75,13 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     example={"login": "lobby", "description": "The display in the hall"},
 )
 async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response:
+    """For a bot, set `as_deputy` and make the account staff of a space. Members' own rules then bind it."""
+    if body.as_deputy and body.role == "admin":
+        raise ApiError("invalid-body", errors=[("/as_deputy", "cannot be combined with the role `admin`")])
     user_id = uuid7(context.services.replica.now_ms())
-    command = AddServiceAccount(user_id, *canonical_login(body.login), body.role, body.description)
+    command = AddServiceAccount(
+        user_id, *canonical_login(body.login), body.role, body.description, body.as_deputy
+    )
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, User)
     return json_response(user_view(outcome.result), outcome.index, status=201)

@@ -69,7 +69,7 @@ async def visible_series(replica: Replica, user: User, series_id: str) -> Series
         raise ApiError("series-not-found")
     if not acts_for(replica.state, user, series.user_id):
         last = await find_bookings(replica, series.booking_ids[-1:])
-        if not any(acts_as_staff(replica.state, user, booking.space_id) for booking in last):
+        if not any(may_see(replica.state, user, booking) for booking in last):
             raise ApiError("series-not-found")
     return series
 

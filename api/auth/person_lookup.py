@@ -14,6 +14,7 @@ from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.state import State
 
 MAX_NAMESAKES = 1_000  # How many accounts with one full name are examined.
+UNKNOWN_NAME = "No account has this login, email address or full name. Check the spelling."
 
 MayKnow = Callable[[User, bool], bool]
 """Decides whether the caller may learn of a user. The second argument is true if the caller gave the user's exact login."""

@@ -14,6 +14,7 @@ from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.policies import is_deputy
 from deskraft.statemachine.state import State
 
 
@@ -51,7 +52,7 @@ def without_role(state: State, user_id: str) -> State:
 
 def acts_as_staff(state: State, user: User, space_id: str) -> bool:
     """Return whether the user is an administrator or staff of the space."""
-    return user.role == "admin" or space_id in staff_of(state, user.id)
+    return user.role == "admin" or space_id in state.accounts.front_desks_of(user.id)
 
 
 def may_see(state: State, user: User, record: Booking | Assignment) -> bool:
@@ -69,7 +70,11 @@ def managed_booking(state: State, user: User | None, booking_id: str) -> Booking
 
 def acts_for_in(state: State, user: User, owner_id: str, space_id: str) -> bool:
     """Return whether the user may act for the owner in this space: as the owner, a deputy, its staff or an administrator."""
-    return acts_for(state, user, owner_id) or acts_as_staff(state, user, space_id)
+    return (
+        owner_id == user.id
+        or is_deputy(state, user.id, owner_id, space_id)
+        or acts_as_staff(state, user, space_id)
+    )
 
 
 def acts_for(state: State, user: User, owner_id: str) -> bool:

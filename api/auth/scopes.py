@@ -81,5 +81,7 @@ def scope_of(method: str, path: str) -> str:
     """Return the scope that the endpoint requires, or NEVER (no token is accepted) or ALWAYS (any token is)."""
     if path in ("/api/v1/me", "/api/v1/outcome"):
         return ALWAYS if method == "GET" else NEVER
+    if path == "/api/v1/me/deputies":
+        return "bookings:read" if method == "GET" else NEVER
     required = next(scope for beginning, scope in _BY_PATH if path.startswith(beginning))
     return required if required != "bookings" else f"bookings:{'read' if method == 'GET' else 'write'}"

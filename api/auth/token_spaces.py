@@ -14,7 +14,14 @@ from deskraft.api.core.routing.http_context import HttpContext
 from deskraft.node.replica import Replica
 
 _ABOUT_NO_SPACE = frozenset(
-    {"/api/v1/me", "/api/v1/outcome", "/api/v1/spaces", "/api/v1/people/{login}", "/api/v1/admin/holidays"}
+    {
+        "/api/v1/me",
+        "/api/v1/me/deputies",
+        "/api/v1/outcome",
+        "/api/v1/spaces",
+        "/api/v1/people/{login}",
+        "/api/v1/admin/holidays",
+    }
 )
 _FILTERED_BY_QUERY = frozenset(
     {

@@ -3,10 +3,8 @@
 from aiohttp import web
 from msgspec.structs import asdict
 
-from deskraft.api.auth.handlers import require_staff
-from deskraft.api.auth.person_lookup import MayKnow, everybody, people_named, person_named
+from deskraft.api.auth.person_lookup import UNKNOWN_NAME, MayKnow, everybody, people_named, person_named
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.endpoint import id_parameter
 from deskraft.api.core.routing.routes import Routes
@@ -14,6 +12,7 @@ from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import person_view, searched_text
+from deskraft.api.core.views.serializers import staff_of
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_blocked, is_erased
 from deskraft.statemachine.booking.policies import closed_zones
@@ -35,12 +34,11 @@ ROUTES = Routes()
 )
 async def person(context: RequestContext, _: None) -> web.Response:
     """The whole login, email address or full name must match."""
-    state, space_id = await require_staff(context), context.query.get("space_id", "")
-    if space_id and not acts_as_staff(state, context.user_of(state, context.identity()), space_id):
-        raise ApiError("forbidden", "Only the staff of the space may see this.")
+    space_id = context.query.get("space_id", "")
+    state = await _read_as_staff(context, space_id)
     user = person_named(state, context.request.match_info["login"])
     if user is None:
-        raise ApiError("user-not-found")
+        raise ApiError("user-not-found", UNKNOWN_NAME)
     if not space_id:
         return json_response(person_view(user), context.index)
     zones = tuple(closed_zones(state, user.id, space_id))
@@ -59,8 +57,22 @@ async def search(context: RequestContext, _: None) -> web.Response:
 
     Blocked users and service accounts are omitted. An empty search returns an empty list.
     """
-    matches = await matching_people(context, await require_staff(context), everybody)
+    matches = await matching_people(context, await _read_as_staff(context), everybody)
     return json_response(matches, context.index)
+
+
+async def _read_as_staff(context: RequestContext, space_id: str = "") -> State:
+    """Return the current state. Raises `ApiError` unless the caller is staff, of `space_id` if it is given.
+
+    A service account that acts as a deputy passes too, because it must find the members whom it represents.
+    """
+    state, user = await context.read_user()
+    space_ids = staff_of(state, user.id)
+    if user.role != "admin" and not space_ids:
+        raise ApiError("forbidden", "Only staff and administrators may do this.")
+    if user.role != "admin" and space_id and space_id not in space_ids:
+        raise ApiError("forbidden", "Only the staff of the space may see this.")
+    return state
 
 
 async def matching_people(context: RequestContext, state: State, may_find: MayKnow) -> PeopleView:

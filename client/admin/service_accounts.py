@@ -17,10 +17,22 @@ class ServiceAccounts(BaseClient):
         return (await self._read(_PATH, ServiceAccountsView, signed=True)).items
 
     async def add_service_account(
-        self, login: str, *, description: str = "", role: str = "user", key: str | None = None
+        self,
+        login: str,
+        *,
+        description: str = "",
+        role: str = "user",
+        as_deputy: bool = False,
+        key: str | None = None,
     ) -> UserView:
-        """Create a service account, which authenticates only with access tokens. Raises Refused: "login-taken", "invalid-login"."""
-        body = {"login": login, "description": description, "role": role}
+        """Create a service account, which authenticates only with access tokens.
+
+        With `as_deputy`, a staff role makes the account every member's deputy in that space, without staff's
+        exemptions. Raises Refused: "login-taken", "invalid-login".
+        """
+        body: dict[str, object] = {"login": login, "description": description, "role": role}
+        if as_deputy:
+            body["as_deputy"] = True
         return await self.send("POST", _PATH, body, UserView, key=key)
 
     async def remove_service_account(self, user_id: str, *, key: str | None = None) -> None:

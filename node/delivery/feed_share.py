@@ -54,7 +54,9 @@ class FeedShare:
             return
         # Add the owner's usage: some events of a deputy's commands, such as notices to attendees, are attributed only to the owner.
         usage = self._usage.get(user.id, 0.0)
-        if (owner_id := _owner(state, envelope.command)) in state.accounts.represents.get(user.id, ()):
+        owner_id = _owner(state, envelope.command)
+        is_for_another = owner_id != user.id and state.accounts.acts_as_deputy(user.id)
+        if is_for_another or owner_id in state.accounts.represents.get(user.id, ()):
             usage += self._usage.get(owner_id, 0.0)
         if usage > (1 if grows(envelope.command) else RELEASE_FACTOR):
             raise OverloadedError(

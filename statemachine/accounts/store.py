@@ -256,6 +256,23 @@ class AccountStore:
         else:
             self.factors.pop(own.user_id, None)
 
+    def acts_as_deputy(self, user_id: str) -> bool:
+        """Return whether the user is a service account whose staff role gives only a deputy's rights."""
+        service = self.services.get(user_id)
+        return service is not None and service.as_deputy
+
+    def front_desks_of(self, user_id: str) -> tuple[str, ...]:
+        """Return the ids of the spaces where the user has staff's rights and exemptions."""
+        status = self.statuses.get(user_id)
+        if status is None or not status.staff_of or self.acts_as_deputy(user_id):
+            return ()
+        return status.staff_of
+
+    def deputy_spaces_of(self, user_id: str) -> tuple[str, ...]:
+        """Return the ids of the spaces where the user is every member's deputy."""
+        status = self.statuses.get(user_id)
+        return status.staff_of if status is not None and self.acts_as_deputy(user_id) else ()
+
     def groups_of(self, user_id: str) -> tuple[str, ...]:
         """Return the ids of the user's groups. The empty user id, which stands for any user, has no groups."""
         account_status = self.statuses.get(user_id)

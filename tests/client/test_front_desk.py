@@ -74,14 +74,6 @@ def test_staff_books_for_member_or_guest(deskraft: Shell, node: FakeNode) -> Non
     assert deskraft("book", *place, "--for", "annie").exit_code == 1
 
 
-def test_token_without_a_role_is_told_why_it_cannot_book_for_others(deskraft: Shell, node: FakeNode) -> None:
-    node.on("GET /api/v1/people/annie", problem(403, "forbidden"))
-    node.on("GET /api/v1/me/deputies", problem(403, "not-in-scope"))
-    result = deskraft("book", "A1", "2026-12-01", "10:00", "--for", "annie")
-    assert result.exit_code == 1
-    assert "a token must belong to staff" in result.stderr
-
-
 def test_staff_role_is_assigned_removed_and_shown(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
     node.on(f"GET {USERS}/u-1", ok(ANN | {"staff_of": ["hq", "loft"]}))

@@ -4,7 +4,7 @@ from aiohttp import web
 
 from deskraft.api.auth.booking_lookup import find_bookings, visible_series
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
+from deskraft.api.auth.rights import acts_for, acts_for_in, listed_owner
 from deskraft.api.booking.bookings.history import ALL_SERIES, series_of_user
 from deskraft.api.booking.bookings.routes import (
     OF_PERSON,
@@ -94,7 +94,8 @@ async def mine(context: RequestContext, _: None) -> web.Response:
 
     def fits(series: Series) -> bool:
         return (when is None or _is_past(state, series, now_ms) == (when == "past")) and (
-            sees_all or any(acts_as_staff(state, user, space_id) for space_id in spaces_of(state, series))
+            sees_all
+            or any(acts_for_in(state, user, owner_id, space_id) for space_id in spaces_of(state, series))
         )
 
     page, cursor = await series_of_user(context.services.replica, owner_id).page(

@@ -19,7 +19,6 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.compression import takes_gzip
 from deskraft.api.core.transport.responses import INDEX_HEADER, content_response, raw_json_response
 from deskraft.api.core.views.hidden_zones import HiddenZones, spaces_with_hidden_zones
-from deskraft.api.core.views.serializers import staff_of
 from deskraft.api.delivery.events.encoder import EventFilter
 from deskraft.api.delivery.events.hub import EventHub, Stream, first_message
 from deskraft.node.delivery.cloudevents import place_from, place_text
@@ -143,7 +142,7 @@ def _rights(state: State, user: User, identity: Identity) -> tuple[bool, tuple[s
     """
     if user.role == "admin" and identity.scopes and "admin:events" not in identity.scopes:
         return False, tuple(state.spaces.by_id)
-    return user.role == "admin", staff_of(state, user.id)
+    return user.role == "admin", state.accounts.front_desks_of(user.id)
 
 
 class _Permission(Struct):

@@ -24,6 +24,7 @@ from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditi
 from deskraft.api.spaces.spaces.zones import zone_spellings
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.policies import is_deputy
 from deskraft.statemachine.limits import MAX_CONDITIONS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Attribute, Space
@@ -130,7 +131,9 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
     }
     seats_of = context.query.get("seats_of")
     owner_id = context.query.get("user_id", "")
-    if owner_id not in state.accounts.represents.get(reader_id, ()):
+    if owner_id and not any(
+        is_deputy(state, reader_id, owner_id, space_id) for space_id in state.spaces.by_id
+    ):
         owner_id = ""
     # Users with the same hidden zones see the same list, so they share a cache entry.
     cache_key = (
@@ -149,7 +152,8 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
             # not be cached for other users.
             is_cacheable &= hidden.get(space.id, frozenset()) == zones_hidden_from(state, reader_id, space.id)
             with_seats = seats_of is None or space.id in seats_of
-            view = space_view(space, state, reader_id, with_seats=with_seats, owner_id=owner_id)
+            represented_id = owner_id if is_deputy(state, reader_id, owner_id, space.id) else ""
+            view = space_view(space, state, reader_id, with_seats=with_seats, owner_id=represented_id)
             until_ms = min([until_ms, *(int(outage.ends_at.timestamp() * 1000) for outage in _outages(view))])
             views.append(pre_encoded(view))
         content = Content(encode(SpacesView(views, None)))

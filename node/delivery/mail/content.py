@@ -35,6 +35,7 @@ from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.checkin.rules import EARLY_MS
 from deskraft.statemachine.booking.deadlines import check_in_due_ms
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.policies import is_deputy
 from deskraft.statemachine.booking.series.model import SeriesEnding
 from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
 from deskraft.statemachine.delivery.mail_texts.model import MailText, TextKind
@@ -227,7 +228,7 @@ def _by_whom(state: State, by_user_id: str, booking: Booking, oneself: str, depu
     """Choose the opening sentence according to who acted: the booking's owner, their deputy, or staff."""
     if by_user_id == booking.user_id:
         return oneself
-    return deputy if booking.user_id in state.accounts.represents.get(by_user_id, ()) else staff
+    return deputy if is_deputy(state, by_user_id, booking.user_id, booking.space_id) else staff
 
 
 def with_code(

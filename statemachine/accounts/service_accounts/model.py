@@ -10,6 +10,7 @@ class ServiceAccount(Record, frozen=True):
     user_id: str
     description: str
     lacks_makers: bool = False  # The makers of its older secrets have yet to be taken from the audit log.
+    as_deputy: bool = False  # Where it is staff, it is every member's deputy instead. This never changes.
 
 
 class AddServiceAccount(Record, frozen=True, tag=184):
@@ -20,6 +21,7 @@ class AddServiceAccount(Record, frozen=True, tag=184):
     login_key: str
     role: Role
     description: str
+    as_deputy: bool = False
 
 
 class RemoveServiceAccount(Record, frozen=True, tag=185):

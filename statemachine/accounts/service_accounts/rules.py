@@ -1,6 +1,8 @@
 """Service accounts: users for API clients. Administrators create them and their access tokens; they cannot log in.
 
 Otherwise they are ordinary users: roles, groups, limits, the front desk and blocking work as they do for people.
+The exception is an account with `as_deputy`. Its staff role makes it the deputy of every member in that
+space, without staff's exemptions, and it never becomes an administrator.
 """
 
 from deskraft.statemachine import validation
@@ -31,6 +33,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddS
     if (
         not validation.is_user_valid(command.user_id, command.login, command.login_key)
         or len(command.description) > MAX_TEXT_CHARS
+        or (command.as_deputy and command.role == "admin")
     ):
         return context.refuse("malformed")
     if command.login_key in accounts.users_by_login:
@@ -49,7 +52,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddS
         context.revision,
     )
     accounts.put_user(user)
-    tables.put_service(ServiceAccount(user.id, command.description))
+    tables.put_service(ServiceAccount(user.id, command.description, as_deputy=command.as_deputy))
     position = context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
     # Audit the login: it is not a personal name, and it identifies the account after deletion.
     audit.record(

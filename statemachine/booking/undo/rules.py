@@ -149,7 +149,7 @@ def _may_undo(tables: Tables, actor_id: str, booking: Booking, by_user_id: str) 
     """Return whether the actor may undo a cancellation by `by_user_id`. What staff or a timer cancelled, only staff restores."""
     if policies.is_staff(tables, actor_id, booking.space_id) or by_user_id == booking.user_id:
         return True
-    is_deputy = booking.user_id in tables.accounts.represents.get(by_user_id, ())
+    is_deputy = policies.is_deputy(tables, by_user_id, booking.user_id, booking.space_id)
     return is_deputy and not policies.is_staff(tables, by_user_id, booking.space_id)
 
 

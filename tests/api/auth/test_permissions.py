@@ -6,7 +6,6 @@ changes nothing. The routes under `/admin/` need a row only if they admit more t
 
 import re
 from collections.abc import Iterator, Set
-from dataclasses import replace
 from typing import Any, NamedTuple
 
 import msgspec
@@ -14,12 +13,13 @@ import pytest
 
 from deskraft.api.app import API_ROUTES
 from deskraft.api.core.problems import TYPE_PREFIX
-from tests.api.conftest import CONFIG, HOOK_URL, bootstrap_cluster, serving
+from tests.api.conftest import HOOK_URL
 from tests.api.support.accounts import id_of
 from tests.api.support.bookings import create_booking
 from tests.api.support.callers import (
     ADMIN,
     ATTENDEE,
+    BOT,
     DEPUTY,
     MEMBER,
     OTHER_STAFF,
@@ -27,18 +27,18 @@ from tests.api.support.callers import (
     PLAIN_TOKEN,
     STAFF,
     place,
-    set_up_callers,
 )
 from tests.api.support.events import listen
 from tests.api.support.paths import BOOKINGS, REQUIRED_QUERIES, WEEK
 from tests.api.support.rooms import VERA
 from tests.api.support.spaces import reserve_attic
 
-EVERYBODY = {OWNER, DEPUTY, ATTENDEE, MEMBER, STAFF, OTHER_STAFF, ADMIN, PLAIN_TOKEN}
+EVERYBODY = {OWNER, DEPUTY, BOT, ATTENDEE, MEMBER, STAFF, OTHER_STAFF, ADMIN, PLAIN_TOKEN}
 FRONT_DESK = {STAFF, ADMIN}
 ALL_STAFF = {STAFF, OTHER_STAFF, ADMIN}
-MANAGERS = {OWNER, DEPUTY, STAFF, ADMIN}
-OTHER_SESSIONS = EVERYBODY - {OWNER, PLAIN_TOKEN}
+MANAGERS = {OWNER, DEPUTY, BOT, STAFF, ADMIN}
+TOKENS = {PLAIN_TOKEN, BOT}
+OTHER_SESSIONS = EVERYBODY - {OWNER, *TOKENS}
 
 
 class Row(NamedTuple):
@@ -78,10 +78,10 @@ TABLE = [
     Row("POST /api/v1/bookings/{meeting}/attendees/decline", {ATTENDEE}, {}),
     Row("POST /api/v1/bookings/{running}/checkin", MANAGERS | {ATTENDEE}, {}),
     Row("POST /api/v1/bookings/{running}/end", MANAGERS, {}),
-    Row("POST /api/v1/bookings/{running}/no-show", FRONT_DESK, {}, forbidden={OWNER, DEPUTY}),
-    Row("POST /api/v1/bookings/{running}/free", FRONT_DESK, {}, forbidden={OWNER, DEPUTY}),
-    Row("POST /api/v1/bookings/{requested}/approve", FRONT_DESK, {}, forbidden={OWNER, DEPUTY}),
-    Row("POST /api/v1/bookings/{requested}/decline", FRONT_DESK, {}, forbidden={OWNER, DEPUTY}),
+    Row("POST /api/v1/bookings/{running}/no-show", FRONT_DESK, {}, forbidden=MANAGERS),
+    Row("POST /api/v1/bookings/{running}/free", FRONT_DESK, {}, forbidden=MANAGERS),
+    Row("POST /api/v1/bookings/{requested}/approve", FRONT_DESK, {}, forbidden=MANAGERS),
+    Row("POST /api/v1/bookings/{requested}/decline", FRONT_DESK, {}, forbidden=MANAGERS),
     # A series.
     Row("GET /api/v1/series/{series}", MANAGERS),
     Row("PATCH /api/v1/series/{series}", MANAGERS, {"subject": "Plans"}),
@@ -91,8 +91,8 @@ TABLE = [
     Row("POST /api/v1/series/{series}/extend/preview", MANAGERS, {"until": "2026-12-23"}),
     Row("POST /api/v1/series/{series}/restore", MANAGERS, {"booking_id": "{cancelled_date}"}),
     Row("POST /api/v1/series/{series}/cancel", MANAGERS, {}),
-    Row("POST /api/v1/series/{requested_series}/approve", FRONT_DESK, {}, forbidden={OWNER, DEPUTY}),
-    Row("POST /api/v1/series/{requested_series}/decline", FRONT_DESK, {}, forbidden={OWNER, DEPUTY}),
+    Row("POST /api/v1/series/{requested_series}/approve", FRONT_DESK, {}, forbidden=MANAGERS),
+    Row("POST /api/v1/series/{requested_series}/decline", FRONT_DESK, {}, forbidden=MANAGERS),
     # A place on the waitlist, and a fixed desk.
     Row("GET /api/v1/waitlist/{waiting}", MANAGERS),
     Row("POST /api/v1/waitlist/{waiting}/leave", MANAGERS, {}),
@@ -135,22 +135,20 @@ TABLE = [
     only(MANAGERS, "GET /api/v1/waitlist?user_id={alice}", get_nothing={OTHER_STAFF}),
     only(MANAGERS, "GET /api/v1/assignments?user_id={alice}", get_nothing={OTHER_STAFF}),
     # Alice's account. No token may manage an account.
-    Row("DELETE /api/v1/me/sessions/{session}", {OWNER}, forbidden={PLAIN_TOKEN}),
-    Row("DELETE /api/v1/me/tokens/{token}", {OWNER}, forbidden={PLAIN_TOKEN}),
-    Row(
-        "DELETE /api/v1/me/calendars/{calendar}", {OWNER}, forbidden={PLAIN_TOKEN}, get_nothing=OTHER_SESSIONS
-    ),
-    Row("DELETE /api/v1/me/devices/{device}", {OWNER}, forbidden={PLAIN_TOKEN}, get_nothing=OTHER_SESSIONS),
-    Row("DELETE /api/v1/me/factors/{factor}", {OWNER}, forbidden={PLAIN_TOKEN}),
-    Row("POST /api/v1/me/factors/{factor}/keep", {OWNER}, {}, forbidden={PLAIN_TOKEN}),
-    Row("POST /api/v1/me/security-log/{log_entry}/not-me", {OWNER}, {}, forbidden={PLAIN_TOKEN}),
+    Row("DELETE /api/v1/me/sessions/{session}", {OWNER}, forbidden=TOKENS),
+    Row("DELETE /api/v1/me/tokens/{token}", {OWNER}, forbidden=TOKENS),
+    Row("DELETE /api/v1/me/calendars/{calendar}", {OWNER}, forbidden=TOKENS, get_nothing=OTHER_SESSIONS),
+    Row("DELETE /api/v1/me/devices/{device}", {OWNER}, forbidden=TOKENS, get_nothing=OTHER_SESSIONS),
+    Row("DELETE /api/v1/me/factors/{factor}", {OWNER}, forbidden=TOKENS),
+    Row("POST /api/v1/me/factors/{factor}/keep", {OWNER}, {}, forbidden=TOKENS),
+    Row("POST /api/v1/me/security-log/{log_entry}/not-me", {OWNER}, {}, forbidden=TOKENS),
     # The front desk.
     only(FRONT_DESK, "GET /api/v1/spaces/hq/day?date=2026-12-01"),
     only(FRONT_DESK, "GET /api/v1/spaces/hq/requests"),
     only(FRONT_DESK, "GET /api/v1/spaces/hq/kiosks"),
     only(FRONT_DESK, "POST /api/v1/spaces/hq/kiosks", {"name": "Door"}),
     only(FRONT_DESK, "DELETE /api/v1/spaces/hq/kiosks/{kiosk}"),
-    only(ALL_STAFF, "GET /api/v1/people/{login}"),
+    only(ALL_STAFF | {BOT}, "GET /api/v1/people/{login}"),
     # Passes are valid in every space, so all staff handle them.
     only(ALL_STAFF, "GET /api/v1/admin/passes?user_id={alice}"),
     only(ALL_STAFF, "GET /api/v1/admin/passes/ledger?user_id={alice}"),
@@ -179,22 +177,12 @@ NOBODYS = {"space_id", "seat_id", "provider", "id", "index", "link", "key", "sec
 NOT_AN_OWNER = {"attendees", "add_attendees", "remove_attendees", "from_booking_id"}
 
 
-@pytest.fixture
-async def callers(replica, request_seconds, monkeypatch):
-    """Yield the callers of a node with a public URL, which a device for push messages needs."""
-    public = replace(CONFIG, web=replace(CONFIG.web, public_url="https://desks.example"))
-    monkeypatch.setattr("tests.api.conftest.CONFIG", public)
-    await bootstrap_cluster(replica)
-    async with serving(replica, request_seconds) as node:
-        yield await set_up_callers(node)
-
-
 async def result_of(callers, caller: str, row: Row) -> str:
     """Send the request, and return "succeeds", "gets nothing" or the refusal's status, with any tables that a refusal changed."""
     response = await callers.send(caller, row.request, row.body)
     if response.status == 403:
         code = (await response.json())["type"].removeprefix(TYPE_PREFIX)
-        assert code == "forbidden" or (caller, code) == (PLAIN_TOKEN, "not-in-scope"), row.request
+        assert code == "forbidden" or (caller in TOKENS and code == "not-in-scope"), row.request
     if not response.ok:
         return " ".join([str(response.status), *callers.changed_tables()])
     if not row.get_nothing:

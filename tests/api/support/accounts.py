@@ -37,6 +37,16 @@ async def create_clerk(node: Node, *spaces: str, login: str = "clerk") -> str:
     return token
 
 
+async def create_bot(node: Node, *spaces: str, login: str = "chatbot", as_deputy: bool = True) -> str:
+    """Create a service account that is staff of the spaces ("hq" by default), and return its access token."""
+    admin, services = await node.admin(), "/api/v1/admin/service-accounts"
+    bot = await expect_success(await node.post(services, {"login": login, "as_deputy": as_deputy}, admin))
+    assert (await node.post(f"{USERS}/{bot['id']}/staff", {"staff_of": list(spaces or ("hq",))}, admin)).ok
+    access = {"name": "Bot", "scopes": ["bookings:read", "bookings:write"]}
+    made = await expect_success(await node.post(f"{services}/{bot['id']}/tokens", access, admin))
+    return str(made["token"])
+
+
 async def create_staff_or_deputy(node: Node, kind: str, alice: str) -> str:
     """Return the token of somebody who may act for Alice: a clerk, or her deputy Bob."""
     if kind == "staff":

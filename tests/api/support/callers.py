@@ -12,13 +12,14 @@ from deskraft.statemachine.state import State, restore
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import Node
 from tests.api.examples import example_of
-from tests.api.support.accounts import create_clerk, scoped_token
+from tests.api.support.accounts import create_bot, create_clerk, scoped_token
 from tests.api.support.paths import BOOKINGS, CALENDARS, HQ, ME, PASSES, SERIES, SESSIONS, TOKENS
 from tests.api.support.responses import expect_success, get_items
 from tests.api.support.second_factors import enrol_app
 
 OWNER = "owner"
 DEPUTY = "deputy"
+BOT = "service account that acts as a deputy"
 ATTENDEE = "attendee"
 MEMBER = "another member"
 STAFF = "staff"
@@ -54,6 +55,10 @@ class Callers:
         body = json.loads(self._with_ids(json.dumps(body)))
         return await self.node.client.request(method, path, json=body, headers=headers)
 
+    def keep_state(self) -> None:
+        """Make the present state the one from which each request is sent."""
+        self.initial = restore(self.node.replica.state.freeze().chunks())
+
     def changed_tables(self) -> set[str]:
         """Return the names of the tables that the last request changed."""
         state = self.node.replica.state
@@ -77,6 +82,7 @@ async def set_up_callers(node: Node) -> Callers:
     tokens = {
         OWNER: (await node.tokens("alice"))["access_token"],
         DEPUTY: await node.user("dora"),
+        BOT: await create_bot(node),
         ATTENDEE: (await node.tokens("bob"))["access_token"],
         MEMBER: await node.user("eve"),
         STAFF: await create_clerk(node, "hq"),
@@ -91,7 +97,8 @@ async def set_up_callers(node: Node) -> Callers:
     ids |= await _bookings(node, tokens, ids["bob"])
     ids |= await _given_by_staff(node, tokens[STAFF], ids["alice"])
     ids |= await _account(node, tokens[OWNER])
-    # This entry brings the state up to the clock, and records the token's use, so that a later refusal need not.
+    # These entries bring the state up to the clock and record the tokens' use, so that a refusal need not.
+    await _create(node, BOOKINGS, place("A1", "12-11"), tokens[BOT])
     await _create(node, BOOKINGS, place("A1", "12-10"), tokens[PLAIN_TOKEN])
     return Callers(node, tokens, ids, restore(node.replica.state.freeze().chunks()))
 

@@ -38,24 +38,33 @@ def service() -> None:
     is_flag=True,
     help="Make the account an administrator, which tokens with admin: scopes require.",
 )
+@click.option(
+    "--as-deputy",
+    is_flag=True,
+    help="For a bot: as staff of a space, it acts for every member there, under the member's own rules.",
+)
 @context.writing
-def add(login: str, description: str, admin: bool) -> None:
+def add(login: str, description: str, admin: bool, as_deputy: bool) -> None:
     """Add a service account.
 
     \b
-    Example:
+    Examples:
       deskraft service add lobby --description "The display in the hall"
+      deskraft service add chatbot --as-deputy
     """
+    if admin and as_deputy:
+        raise click.UsageError("--as-deputy cannot be combined with --admin")
     role = "admin" if admin else "user"
     account = context.run(
-        lambda client: client.add_service_account(login, description=description, role=role),
+        lambda client: client.add_service_account(
+            login, description=description, role=role, as_deputy=as_deputy
+        ),
         explain=hints.advise,
     )
-    context.show(
-        account,
-        f"Added: {account.login}",
-        hint=f"Next: deskraft token create NAME --service {account.login} --scope bookings:read",
-    )
+    steps = f"deskraft token create NAME --service {account.login} --scope bookings:read"
+    if as_deputy:
+        steps = f"deskraft user staff {account.login} SPACE, then {steps} --scope bookings:write"
+    context.show(account, f"Added: {account.login}", hint=f"Next: {steps}")
 
 
 @service.command("list")
@@ -73,9 +82,10 @@ def list_services() -> None:
         last_used = max(
             (render.utc(token.used_at)[:10] for token in account.tokens if token.used_at), default="-"
         )
+        role = "deputy" if account.as_deputy else account.role
         table.add_row(
             account.login,
-            "blocked" if account.blocked else account.role,
+            "blocked" if account.blocked else role,
             str(len(account.tokens)),
             last_used,
             account.description,

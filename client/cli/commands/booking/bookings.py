@@ -4,7 +4,6 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 lazy import asyncio
-lazy from collections.abc import Sequence
 
 import click
 import msgspec
@@ -28,7 +27,6 @@ from deskraft.client.models import (
 )
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.operating_system import shell_word
-lazy from deskraft.wire.bookings import PersonView
 
 
 def wish_of(
@@ -291,23 +289,9 @@ async def user_id_of(client: Client, login: str) -> str:
     except Refused as refused:
         if refused.code != "forbidden":
             raise
-        if person := await named(client, await _represented(client, refused), login):
+        if person := await named(client, (await client.people.deputies()).represents, login):
             return person.id
         raise
-
-
-async def _represented(client: Client, not_staff: Refused) -> Sequence[PersonView]:
-    """Return the users whose deputy the caller is. An access token cannot list them, so it needs a role."""
-    try:
-        return (await client.people.deputies()).represents
-    except Refused as refused:
-        if refused.code != "not-in-scope":
-            raise
-        detail = (
-            "To act for another person, a token must belong to staff, or belong to an administrator and have "
-            "an admin: scope. A deputy must log in instead."
-        )
-        raise Refused(msgspec.structs.replace(not_staff.problem, detail=detail)) from None
 
 
 async def _spaces_if_any(client: Client) -> dict[str, Space]:
