@@ -4,7 +4,7 @@ from bisect import bisect_left, bisect_right
 
 from aiohttp import web
 
-from deskraft.api.accounts.security_log.views import security_view
+from deskraft.api.accounts.security_log.views import own_numbers, security_view
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.json_encoding import encode_lines
@@ -35,7 +35,7 @@ async def own(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    return _page(context, state, user.id, user.id)
+    return _page(context, state, own_numbers(state, user.id), user.id)
 
 
 @ROUTES.post(
@@ -52,7 +52,7 @@ async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
     state = await context.read_state()
     user = context.user_of(state, identity)
     number = _number(context.request.match_info["number"])
-    if number not in state.security.by_party.get(user.id, ()):
+    if number not in own_numbers(state, user.id):
         raise ApiError("not-found", "Your security log has no such record.")
     outcome = await submit(context, DisownRecord(number), body)
     return empty_response(outcome.index)
@@ -67,7 +67,8 @@ async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def whole(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    return _page(context, state, context.query.get("user_id", ""), "")
+    log, party = state.security, context.query.get("user_id")
+    return _page(context, state, list(log.by_party.get(party, ()) if party else log.records), "")
 
 
 @ROUTES.get(
@@ -105,9 +106,8 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
     return json_response(SecurityReceiptView(instant_of_ms(state.now_ms), heads), context.index)
 
 
-def _page(context: RequestContext, state: State, party: str, reader_id: str) -> web.Response:
+def _page(context: RequestContext, state: State, numbers: list[int], reader_id: str) -> web.Response:
     log, query = state.security, context.query
-    numbers = list(log.by_party.get(party, ()) if party else log.records)
     before = _number(query["cursor"]) if "cursor" in query else log.count + 1
     if not before:
         raise parameter_error("cursor", "is not a cursor returned by this endpoint")

@@ -6,6 +6,21 @@ from deskraft.statemachine.accounts.security_log.model import SecurityRecord
 from deskraft.statemachine.state import State
 from deskraft.wire.security_log import SecurityRecordView
 
+_ABOUT_LAST_DAY = ("last-day-set", "last-day-cleared")
+
+
+def own_numbers(state: State, user_id: str) -> list[int]:
+    """Return the numbers of the records in a user's own log, oldest first.
+
+    Records about the user's last day are left out, because they do not say whether the user may know it. The
+    bell announces the dates that the user may know.
+    """
+    return [
+        record.number
+        for record in state.security.of(user_id)
+        if record.subject != user_id or record.what not in _ABOUT_LAST_DAY
+    ]
+
 
 def security_view(record: SecurityRecord, state: State, reader_id: str = "") -> SecurityRecordView:
     """Return the record's view for an administrator or, if `reader_id` is set, for that user.

@@ -13,7 +13,7 @@ from aiohttp import web
 
 from deskraft.api.accounts.choices import colleagues_of, deputies_of, favourites_of
 from deskraft.api.accounts.locale import locale_view
-from deskraft.api.accounts.security_log.views import security_view
+from deskraft.api.accounts.security_log.views import own_numbers, security_view
 from deskraft.api.accounts.sessions.routes import names_here
 from deskraft.api.accounts.tokens import tokens_of
 from deskraft.api.accounts.users.schemas import ChangePasswordBody, EraseBody
@@ -177,7 +177,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    profile = profile_view(as_known_to(state, user.id, user.id), user)
+    profile = profile_view(as_known_to(state, user.id), user)
     session_views = _sessions(context, state, user)
     notification_settings = notifications_view(state, user.id)
     replica = context.services.replica
@@ -202,7 +202,9 @@ async def export(context: RequestContext, _: None) -> web.Response:
         pre_encoded(booking_view(meeting, state, status_at(meeting, now_ms), user.id))
         async for meeting in paced(attended_by(state, user.id, declined=True), per_turn=20)
     ]
-    records = state.security.of(user.id)[-MAX_EXPORTED_RECORDS:]
+    records = [
+        state.security.records[number] for number in own_numbers(state, user.id)[-MAX_EXPORTED_RECORDS:]
+    ]
     security_log = [pre_encoded(security_view(record, state, user.id)) async for record in paced(records)]
     state = context.services.replica.state
     context.user_of(state, identity)
@@ -239,9 +241,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         employee_id=listing_of(state, user.id).employee_id,
         staff_list_address=listing_of(state, user.id).address,
         staff_list_name=listing_of(state, user.id).display_name,
-        passes=None
-        if "cursor" in context.query
-        else passes_of(as_known_to(state, user.id, user.id), user.id, now_ms),
+        passes=None if "cursor" in context.query else passes_of(as_known_to(state, user.id), user.id, now_ms),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]
     return json_response(view, context.index, extra=extra)

@@ -8,6 +8,7 @@ from deskraft.api.booking.reports.fees_tally import FeesTally
 from deskraft.api.booking.reports.sales_tally import SalesTally
 from deskraft.api.booking.reports.utilisation import span_of
 from deskraft.api.core.problems import KINDS, ApiError
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH
 from deskraft.statemachine.booking.passes.prices import is_required_somewhere
 from deskraft.statemachine.booking.past.model import NO_PRICING
@@ -22,6 +23,7 @@ async def refuse_open_invoice(state: State, user_id: str, now_ms: int) -> None:
     spaces = [space for space in state.spaces.by_id.values() if _sells_passes(state, space, user_id)]
     if not spaces or is_administrator(state, user_id):
         return
+    state = as_known_to(state, user_id)
     month_start = today_of(state, now_ms).replace(day=1)
     first = (month_start - timedelta(days=1)).replace(day=1)
     last = (month_start + timedelta(days=LONGEST_MONTH)).replace(day=1) - timedelta(days=1)

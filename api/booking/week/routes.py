@@ -92,7 +92,7 @@ async def week(context: RequestContext, _: None) -> web.Response:
     if user_id not in state.accounts.users:
         raise ApiError("user-not-found")
     desks = await recent_desks(replica, user_id)
-    state = as_known_to(state, reader.id, user_id)
+    state = as_known_to(state, reader.id)
     now_ms = replica.now_ms()
     is_own = user_id == reader.id
     space = _space(state, query.get("space_id"), user_id, desks, now_ms, query.get("date"))

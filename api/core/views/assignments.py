@@ -6,11 +6,12 @@ from datetime import date
 from msgspec.structs import replace
 
 from deskraft.api.core.local_time import window_of
-from deskraft.api.core.views.last_days import as_known_to, reads_as_staff
+from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.people import person_view
 from deskraft.api.core.views.serializers import outage_view
 from deskraft.node.reports.seat_usage import range_bits, runs_of
 from deskraft.statemachine.accounts.departures.dates import counted_desk
+from deskraft.statemachine.accounts.departures.secrecy import acts_as_staff_for
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import within
@@ -59,9 +60,9 @@ def assignment_view(
     today = store.today(assignment.space_id, now_ms)
     holders_last_day = 0
     if reader_id and not is_over:
-        counted = counted_desk(as_known_to(state, reader_id, assignment.user_id), assignment)
+        counted = counted_desk(as_known_to(state, reader_id), assignment)
         holders_last_day = counted.last_day if counted.last_day < assignment.last_day else 0
-        if not reads_as_staff(state, reader_id, assignment.user_id):
+        if not acts_as_staff_for(state, reader_id, assignment.user_id):
             assignment = counted
     coming = () if is_over else within(assignment.released, today, assignment.last_day)
     ranges = assignment.released if past else coming

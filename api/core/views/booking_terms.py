@@ -127,7 +127,7 @@ def is_not_covered(state: State, booking: Booking, passes: list[Paid]) -> bool:
 
     The owner reads this, so it does not depend on a staff list's last day.
     """
-    known = as_known_to(state, booking.user_id, booking.user_id)
+    known = as_known_to(state, booking.user_id)
     is_owed = any(paid.lot.drawn and _is_not_covered(known, paid) for paid in passes)
     return is_owed and not is_waived(state, booking)
 

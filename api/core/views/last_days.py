@@ -1,39 +1,35 @@
-"""Hides a staff list's last day from the member, because a list can know of a dismissal first.
+"""Hides a staff list's last day from those who may not know it (`departures/secrecy.py`).
 
-Every read whose answer depends on a last day takes its state from `as_known_to`. Only a refused write reveals
-such a date.
+Every read whose answer depends on a last day takes its state from `as_known_to`.
 """
 
 from copy import copy
 
+from deskraft.statemachine.accounts.departures.secrecy import may_know_last_day
 from deskraft.statemachine.accounts.departures.store import DepartureStore
-from deskraft.statemachine.booking.policies import tends_some_desk
 from deskraft.statemachine.state import State
 
 
-class _ToldDepartures(DepartureStore):
-    """A view of the departures in which only the administrators' dates count."""
+class _KnownDepartures(DepartureStore):
+    """A view of the departures in which only the dates that one reader may know count."""
 
-    def __init__(self, departures: DepartureStore) -> None:
-        vars(self).update(vars(departures))
+    def __init__(self, state: State, reader_id: str) -> None:
+        vars(self).update(vars(state.departures))
+        self._state = state
+        self._reader_id = reader_id
 
     def last_day_of(self, user_id: str) -> int:
-        return self.told_day_of(user_id)
+        is_known = may_know_last_day(self._state, self._reader_id, user_id)
+        return super().last_day_of(user_id) if is_known else 0
 
 
-def reads_as_staff(state: State, reader_id: str, owner_id: str) -> bool:
-    """Return whether the reader is staff or an administrator, and reads about somebody else."""
-    return reader_id != owner_id and tends_some_desk(state, reader_id)
-
-
-def as_known_to(state: State, reader_id: str, owner_id: str) -> State:
-    """Return the state for a read about the owner. A list's last day counts only if other staff read.
+def as_known_to(state: State, reader_id: str) -> State:
+    """Return the state without the last days that a logged-in reader may not know.
 
     The result may be a shallow copy, which must not be changed.
     """
-    departure = state.departures.by_user.get(owner_id)
-    if departure is None or not departure.by_list or reads_as_staff(state, reader_id, owner_id):
+    if not state.departures.by_user:
         return state
     known = copy(state)
-    known.departures = _ToldDepartures(state.departures)
+    known.departures = _KnownDepartures(state, reader_id)
     return known

@@ -134,7 +134,7 @@ async def of_user(replica: Replica, user_id: str, now_ms: int) -> Selection:
         bookings = sorted(bookings + meetings, key=lambda booking: -booking.created_at_ms)
     # A booking is one event of the user's calendar, which moves only once staff have approved the change.
     bookings = [approved_booking(state, booking) or booking for booking in bookings]
-    known = as_known_to(state, user_id, user_id)
+    known = as_known_to(state, user_id)
     fixed = [counted_desk(known, desk) for desk in state.assignments.of_user(user_id)]
     desks = await _by_day(state, (), fixed, now_ms, released=True)
     return Selection(

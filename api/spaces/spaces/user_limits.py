@@ -24,6 +24,8 @@ from deskraft.api.core.transport.content import Content, ResponseCache
 from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.serializers import seats_shown
 from deskraft.api.core.views.shortfalls import shortage_view
+from deskraft.statemachine.accounts.departures.dates import today_in
+from deskraft.statemachine.accounts.departures.secrecy import is_known_gone_on
 from deskraft.statemachine.booking import decision, personal_limits, policies
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
@@ -68,8 +70,8 @@ def limits_json(
     """
     is_gone = False
     if owner_id in state.departures.by_user:
-        state = as_known_to(state, actor_id, owner_id)
-        is_gone = state.departures.is_gone_on(owner_id, day.toordinal())
+        state = as_known_to(state, actor_id)
+        is_gone = _is_gone(state, space, day, actor_id, owner_id, now_ms)
     own_limits = state.accounts.own_limits.get(owner_id)
     if not (space.id in state.spaces.rules or state.spaces.exclusive or own_limits or is_gone):
         return b""
@@ -110,6 +112,10 @@ def limits_json(
     return content.body
 
 
+def _is_gone(state: State, space: Space, day: date, actor_id: str, owner_id: str, now_ms: int) -> bool:
+    return is_known_gone_on(state, actor_id, owner_id, day.toordinal(), today_in(state, space.id, now_ms))
+
+
 def _made(
     state: State, space: Space, day: date, actor_id: str, owner_id: str, policy: Policy, now_ms: int
 ) -> bytes:
@@ -142,7 +148,7 @@ def _made(
         """Check only the user's limits for rooms. The full `decide` would also apply the gap of this particular room."""
         if (start_cell + (first + 1) * space.slot_cells) * CELL_MS <= now_ms:
             return "past", None
-        if state.departures.is_gone_on(owner_id, day.toordinal()):
+        if _is_gone(state, space, day, actor_id, owner_id, now_ms):
             return decide(first, slots)
         want = replace(place(first, slots), seat_id=room_id)
         if is_exempt:

@@ -13,6 +13,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.passes.plans import date_at, westernmost_zone
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.closing import day_start
+from deskraft.statemachine.spaces.spaces.model import Offsets
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 _UTC = ((0, 0),)
@@ -36,14 +37,17 @@ def block_ms(tables: Tables, context: ApplyContext, day: int, *, by_list: bool) 
 
 def end_cell(tables: Tables, space_id: str, day: int) -> int:
     """Return the first cell after a date in a space."""
+    return day_start(_offsets_of(tables, space_id), day + 1)
+
+
+def today_in(tables: Tables, space_id: str, now_ms: int) -> int:
+    """Return the present date in a space."""
+    return date_at(_offsets_of(tables, space_id), now_ms)
+
+
+def _offsets_of(tables: Tables, space_id: str) -> Offsets:
     history = tables.zone_data.get(tables.spaces.by_id[space_id].timezone)
-    return day_start(history[-1].offsets if history else _UTC, day + 1)
-
-
-def outlasts_membership(tables: Tables, user_id: str, space_id: str, until_cell: int) -> bool:
-    """Return whether a time that ends at `until_cell` reaches beyond the user's last day."""
-    last_day = tables.departures.last_day_of(user_id)
-    return bool(last_day) and until_cell > end_cell(tables, space_id, last_day)
+    return history[-1].offsets if history else _UTC
 
 
 def is_desk_after(tables: Tables, booking: Booking, last_day: int) -> bool:

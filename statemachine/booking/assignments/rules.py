@@ -58,7 +58,7 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     space = tables.spaces.by_id.get(new.space_id)
     if space is not None and space.revision != command.base_revision:
         return context.refuse("rules-changed")
-    if (code := check_assignment(tables, context, new, command.offsets)) is not None:
+    if (code := check_assignment(tables, context, new, command.offsets, actor_id=actor_id)) is not None:
         return context.refuse(code)
     touched = bookings_in_the_way(tables, context, new, command.offsets)
     if (refusal := spaces.refusal_of_consent(context, touched, consent)) is not None:

@@ -31,7 +31,7 @@ from deskraft.statemachine.booking.passes.model import (
 from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.passes.replacements import without_free_time
 from deskraft.statemachine.booking.passes.settlement import settle
-from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction, next_renewal
 from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.booking.policies import LimitViolation
 from deskraft.statemachine.record import CELL_MS
@@ -81,6 +81,7 @@ class Payer:
         if cache_key not in self._known:
             self._known[cache_key] = shortfall_violation(
                 self._tables,
+                self._actor_id,
                 self.try_to_pay(self._trial or Transaction(self._tables, self._context), seat_id),
             )
         return self._known[cache_key]
@@ -136,15 +137,14 @@ def payer_for(
     return Payer(tables, context, actor_id, user_id, want, leaving, pending_items)
 
 
-def shortfall_violation(tables: Tables, shortfall: Shortfall | None) -> LimitViolation | None:
+def shortfall_violation(tables: Tables, actor_id: str, shortfall: Shortfall | None) -> LimitViolation | None:
     """Convert a shortfall of passes into a `no-pass` violation. Return None if there is no shortfall."""
     if shortfall is None:
         return None
     limit = Limit(shortfall.needed, left=shortfall.available)
     if tables.version >= gates.SHORTFALL_NAMES_UNIT:
-        limit = replace(
-            limit, unit=shortfall.unit, renews_on=shortfall.renews_on, shortage=shortfall.shortage
-        )
+        renews_on = next_renewal(tables, actor_id, shortfall.accounts)
+        limit = replace(limit, unit=shortfall.unit, renews_on=renews_on, shortage=shortfall.shortage)
     return "no-pass", limit
 
 

@@ -10,7 +10,7 @@ from deskraft.statemachine.booking.passes import months
 from deskraft.statemachine.booking.passes.dues import Item
 from deskraft.statemachine.booking.passes.model import AccountKey, Lot, Paid, PassAccount
 from deskraft.statemachine.booking.passes.shortage import shortage_of
-from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction, next_renewal
+from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.passes.units import UNITS
 
 Needs = dict[Item, int]
@@ -50,9 +50,7 @@ def choose_lots(transaction: Transaction, user_id: str, needs: Needs) -> list[Pu
             purchases += [_overdrawn(overdraft, item, amount) for item, amount in missing.items()]
         elif missing:
             needed = sum(needs[item] for item in items)
-            shortfall = Shortfall(
-                unit, needed, needed - sum(missing.values()), next_renewal(transaction.tables, accounts)
-            )
+            shortfall = Shortfall(unit, needed, needed - sum(missing.values()), accounts)
             if transaction.tables.version < gates.SHORTFALL_NAMES_REASON:
                 return shortfall
             return shortfall._replace(shortage=shortage_of(transaction, user_id, accounts, min(missing)))

@@ -4,6 +4,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.departures.secrecy import is_known_gone_on
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.passes import bills
 from deskraft.statemachine.booking.passes.charging import charge
@@ -107,7 +108,8 @@ def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         own_month=own_month,
     )
     today = date_at(((0, command.utc_offset),), context.now_ms)
-    is_after_last_day = tables.departures.is_gone_on(command.key.user_id, max(today, command.starts_on))
+    first_day = max(today, command.starts_on)
+    is_after_last_day = is_known_gone_on(tables, envelope.scope, command.key.user_id, first_day, today)
     if is_after_last_day and tables.version >= gates.NO_PLAN_AFTER_LAST_DAY:
         return context.refuse("after-last-day")
     if command.starts_on == plan.renews_on:

@@ -6,7 +6,7 @@ the booking was kept. What has changed since is checked.
 
 from msgspec.structs import asdict, replace
 
-from deskraft.statemachine.accounts.departures.dates import outlasts_membership
+from deskraft.statemachine.accounts.departures.secrecy import outlasts_membership
 from deskraft.statemachine.booking import lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import occupy, place_of
 from deskraft.statemachine.booking.approval.model import BookingRequested
@@ -51,11 +51,11 @@ def undo(
     if fault := _check_placement(tables, context, record, want):
         return fault, None
     for held in record.places:
-        if violation := _check_place(tables, record, cancelled, held):
+        if violation := _check_place(tables, actor_id, record, cancelled, held):
             return violation
     if violation := quotas.check_limits(tables, context, record, want):
         return violation
-    if violation := shortfall_violation(tables, pay_again(tables, context, record)):
+    if violation := shortfall_violation(tables, actor_id, pay_again(tables, context, record)):
         return violation
     occupied = occupy(tables, tuple(held.place for held in record.places))
     assert occupied, "every place was checked to be free"
@@ -88,10 +88,12 @@ def _check_placement(
     return fault
 
 
-def _check_place(tables: Tables, record: UndoRecord, cancelled: Booking, held: HeldPlace) -> Violation | None:
+def _check_place(
+    tables: Tables, actor_id: str, record: UndoRecord, cancelled: Booking, held: HeldPlace
+) -> Violation | None:
     """Return the violation if a seat and time that the booking held has become unavailable since."""
     place = held.place
-    if outlasts_membership(tables, record.user_id, place.space_id, place.end_cell):
+    if outlasts_membership(tables, actor_id, record.user_id, place.space_id, place.end_cell, tables.now_ms):
         return "after-last-day", Limit(0)
     seat = place.space_id, place.seat_id
     cells = place.start_cell, place.end_cell

@@ -4,10 +4,11 @@ import pytest
 
 from deskraft.node.delivery.mail.leavers import leavers_blocked
 from deskraft.statemachine.booking.passes.model import AccountKey
-from tests.api.conftest import expect_problem
+from tests.api.conftest import PASSWORD, expect_problem
+from tests.api.support.accounts import create_clerk
 from tests.api.support.imports import assert_valid_state, import_table
-from tests.api.support.leavers import open_office
-from tests.api.support.paths import BOOKINGS, HQ, PASSES, USERS
+from tests.api.support.leavers import LeaverOffice, open_office
+from tests.api.support.paths import BOOKINGS, HQ, ME, PASSES, SERIES, USERS
 
 
 @pytest.fixture
@@ -309,3 +310,35 @@ async def test_future_date_with_an_unclear_order_of_day_and_month_is_asked_about
     assert [line["code"] for line in view["lines"]] == ["ambiguous-date"]
     await import_table(office.node, "people", table, date_order="dmy")
     assert await standing(office) == (False, "2098-02-01")
+
+
+async def test_lists_coming_date_refuses_only_staff_and_imports(office):
+    await office.send_list(leaves=2)
+    await office.book(5)
+    for_alice = office.place(6) | {"user_id": office.alice_id}
+    clerk = await create_clerk(office.node)
+    for path in BOOKINGS, "/api/v1/waitlist":
+        await expect_problem(await office.node.post(path, for_alice, clerk), 409, "after-last-day")
+    table = f"space,seat,login,date,start,end\nhq,A1,alice,{office.day(6)},10:00,11:00\n"
+    view = await import_table(office.node, "bookings", table)
+    assert [line["code"] for line in view["lines"]] == ["after-last-day"]
+
+
+async def test_lists_passed_date_refuses_the_member_in_previews_too(office):
+    await office.send_list(leaves=0)
+    await office.go_to(1, 0, 1)
+    day = await office.get(f"/api/v1/spaces/hq/availability?date={office.day(3)}")
+    assert {refusal["code"] for refusal in day["refusals"]} == {"after-last-day"}
+    weekly = office.place(3) | {"rrule": "FREQ=WEEKLY;COUNT=2"}
+    preview = await office.post(f"{SERIES}/preview", weekly, office.alice)
+    assert {item["code"] for item in preview["items"]} == {"after-last-day"}
+
+
+async def test_lists_date_does_not_let_a_member_with_a_coming_fixed_desk_delete_the_account(node):
+    office = LeaverOffice(node)
+    await office.open()
+    await office.assign(first=3)
+    await office.send_list(leaves=1)
+    headers = {"Authorization": f"Bearer {office.alice}"}
+    response = await node.client.delete(ME, json={"password": PASSWORD}, headers=headers)
+    await expect_problem(response, 409, "invoice-open")

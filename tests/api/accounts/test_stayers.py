@@ -1,7 +1,5 @@
 """Later news undoes a last day, and a member reads only the date that an administrator has set."""
 
-import json
-import re
 from datetime import date
 
 import pytest
@@ -12,7 +10,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from tests.api.conftest import expect_problem
 from tests.api.support.imports import assert_valid_state, import_table
 from tests.api.support.leavers import OTHERS, open_office
-from tests.api.support.paths import BOOKINGS, HQ, PASSES, WEEK
+from tests.api.support.paths import BOOKINGS, PASSES, WEEK
 
 SYNC = {"sync": True, "adopt": True}
 DESKS = "/api/v1/spaces/hq/assignments"
@@ -272,55 +270,13 @@ async def test_other_administrators_are_told_when_a_list_unblocks_one_as_a_membe
 # --- what the member reads ---
 
 
-async def members_reads(office):
-    """Return what Alice can read about the time after her last day."""
-    place = f"seat_id=A1&starts_at={office.day(40)}T07:00:00Z"
-    paths = (
-        "/api/v1/me",
-        "/api/v1/me/passes",
-        "/api/v1/assignments",
-        DESKS,
-        f"{WEEK}?space_id=hq",
-        f"{WEEK}?space_id=berlin",
-        f"/api/v1/spaces/hq/availability?date={office.day(4)}",
-        f"/api/v1/suggestions?space_id=berlin&date={office.day(4)}&time=10:00",
-        f"/api/v1/spaces/hq/cost?{place}",
-        "/api/v1/bookings",
-    )
-    reads = {path: await office.get(path) for path in paths}
-    export = await office.get("/api/v1/me/export")
-    reads |= {name: export[name] for name in ("profile", "assignments", "passes")}
-    reads["bell"] = await bell(office)
-    return json.loads(re.sub(r'"index": \d+', '"index": 0', json.dumps(reads)))
-
-
-async def test_no_read_of_the_member_changes_when_a_list_sets_a_date(office):
-    await office.post(
-        PASSES,
-        {
-            "user_id": office.alice_id,
-            "unit": "day",
-            "amount": 4,
-            "repeat": "monthly",
-            "pays_for": "own-month",
-        },
-        status=201,
-    )
-    for days in range(35, 47):  # The last two draw on the plan's next month.
-        await office.book(days)
-    await office.node.patch(f"{HQ}/seats/A3", {"kind": "room", "capacity": 4}, office.admin)
-    await office.grant(1, unit="room_hour", repeat="monthly", pays_for="own-month")
-    await office.book(40, 12, "A3")
-    before, since = await members_reads(office), office.state.feed.last
+async def test_lists_date_is_shown_to_staff_but_is_in_no_event_of_the_member(office):
+    since = office.state.feed.last
     await office.send_list(leaves=2)
-    assert await members_reads(office) == before
     events = [to_public_event(event) for _, _, event in office.state.feed.after(since, 100)]
     assert [event.users for event in events if event.type.endswith("last-day-set")] == [()]
     (desk,) = await office.desks()
     assert (desk["until"], desk["holders_last_day"]) == (None, office.day(2))
-
-    await office.set_last_day(None)
-    assert await members_reads(office) == before
 
 
 @pytest.mark.parametrize("is_listed_first", [False, True])

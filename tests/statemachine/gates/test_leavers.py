@@ -1,0 +1,27 @@
+"""Tests of the rules about leavers that version 13 changed."""
+
+import pytest
+
+from deskraft.statemachine.accounts.departures.model import Leaving
+from deskraft.statemachine.accounts.users.model import Listing
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
+from tests.statemachine.support.offices import LargeOffice
+from tests.statemachine.support.spaces import DATE
+from tests.statemachine.support.worlds import send_for_code, send_ok
+
+before_and_after = pytest.mark.parametrize(("version", "is_new"), [(12, False), (13, True)])
+
+
+def listed(user_id, last_day, address=""):
+    listing = Listing(address=address, last_day=last_day)
+    leaving = Leaving(last_day=last_day)
+    return ImportPeople(
+        (NewPerson(user_id, user_id, user_id, address=address, listing=listing, leaving=leaving),)
+    )
+
+
+@before_and_after
+def test_lists_coming_date_does_not_refuse_the_member(version, is_new):
+    world = LargeOffice(1, version)
+    send_ok(world, listed("ann", DATE + 1), "root")
+    assert send_for_code(world, world.want("b1", "A0", 5), "ann") == ("ok" if is_new else "after-last-day")
