@@ -13,13 +13,14 @@ from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
-from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.people import person_view, tidy_name
 from deskraft.api.core.views.unusable_passes import Spending, usable_accounts
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.limits import MAX_GROUP_CHANGES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.wire.groups import GroupsView, GroupView, MembersView
+from deskraft.wire.names import name_key
 from deskraft.wire.spaces import PolicyWarningsView
 
 Users = Annotated[tuple[Name, ...], Meta(max_length=MAX_GROUP_CHANGES, description="The ids of the users.")]
@@ -86,9 +87,11 @@ async def get(context: RequestContext, _: None) -> web.Response:
     example={"id": "founders", "name": "Founders"},
 )
 async def create(context: RequestContext, body: GroupBody) -> web.Response:
-    index = (await submit(context, PutGroup(body.id, body.name, new=True), body, translate=_api_error)).index
+    """A staff list finds a group by its id or its name, so neither may be another group's id or name."""
+    name = await _checked_name(context, body.id, body.name, new=True)
+    index = (await submit(context, PutGroup(body.id, name, new=True), body, translate=_api_error)).index
     location = ("Location", f"/api/v1/admin/groups/{body.id}")
-    return json_response(GroupView(body.id, body.name, 0), index, status=201, extra=(location,))
+    return json_response(GroupView(body.id, name, 0), index, status=201, extra=(location,))
 
 
 @ROUTES.patch(
@@ -96,13 +99,41 @@ async def create(context: RequestContext, body: GroupBody) -> web.Response:
     "Rename a group",
     {204: None},
     body=GroupNameBody,
-    problems=("not-found", "no-room", "forbidden"),
+    problems=("not-found", "group-exists", "no-room", "forbidden"),
     example={"name": "Founders of 2019"},
 )
 async def rename(context: RequestContext, body: GroupNameBody) -> web.Response:
-    command = PutGroup(_group_id(context), body.name, new=False)
-    outcome = await submit(context, command, body, translate=_api_error)
+    """The new name may not be another group's id or name."""
+    group_id = _group_id(context)
+    name = await _checked_name(context, group_id, body.name, new=False)
+    outcome = await submit(context, PutGroup(group_id, name, new=False), body, translate=_api_error)
     return empty_response(outcome.index)
+
+
+async def _checked_name(context: RequestContext, group_id: str, text: str, *, new: bool) -> str:
+    """Return the name to store. Raises `ApiError` if it is blank, or if a list could mean another group.
+
+    A group may keep its stored name, which another group may have too.
+    """
+    state, user = await require_admin(context)
+    stored = state.accounts.groups.get(group_id)
+    name = tidy_name(text)
+    if stored is not None and name_key(name) == name_key(tidy_name(stored.name)):
+        return name or stored.name
+    if not name:
+        raise ApiError("invalid-body", errors=[("/name", "is blank")])
+
+    key = context.idempotency_key()
+    is_retry = key is not None and state.outcome_of(user.id, key) is not None
+    is_refused_by_rule = new == (stored is not None)
+    if is_retry or is_refused_by_rule:
+        return name
+    keys = {name_key(name), name_key(group_id)} if new else {name_key(name)}
+    for other in state.accounts.groups.values():
+        if other.id != group_id and keys & {name_key(other.id), name_key(tidy_name(other.name))}:
+            detail = f"A list could confuse it with {other.name} ({other.id}). Choose another name or ID."
+            raise ApiError("group-exists", detail)
+    return name
 
 
 @ROUTES.delete(

@@ -37,7 +37,7 @@ class Groups:
         return await self._client.send("POST", _ALL, {"id": group_id, "name": name}, Group, key=key)
 
     async def rename(self, group_id: str, name: str, *, key: str | None = None) -> None:
-        """Rename a group. Its id does not change."""
+        """Rename a group. Its id does not change. Raises Refused: "group-exists"."""
         await self._client.send_no_content("PATCH", _path(group_id), {"name": name}, key=key)
 
     async def remove(self, group_id: str, *, key: str | None = None) -> None:

@@ -25,7 +25,7 @@ class Groups:
         self._create = create if state.version >= SINCE["NewGroup"] else False
         self._ids = {name_key(name): group_id for group_id, name in ledger.new_groups.items()}
         self._ids |= {name_key(group.name): group.id for group in self._existing.values()}
-        self._ids |= {name_key(group_id): group_id for group_id in self._existing}
+        self._ids |= {name_key(group_id): group_id for group_id in (*self._existing, *ledger.new_groups)}
 
     def of(self, row: Row, *, may_create: bool) -> tuple[str, ...]:
         """Return the sorted ids of the row's groups. Raises `LineError`."""
@@ -85,7 +85,7 @@ class Groups:
         new_groups = self._ledger.new_groups
         if len(self._existing) + len(new_groups) >= MAX_GROUPS:
             raise row.error(field, "too-many-groups", f"there can be at most {MAX_GROUPS} groups", name)
-        group_id = group_id_for(name, (*self._existing, *new_groups))
-        self._ids[name_key(name)] = group_id
+        group_id = group_id_for(name, self._ids)  # An id that is another group's name would take its members.
+        self._ids[name_key(name)] = self._ids[group_id] = group_id
         new_groups[group_id] = name
         return group_id

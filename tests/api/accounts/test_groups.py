@@ -7,9 +7,11 @@ from typing import Any
 
 import pytest
 
+from deskraft.statemachine.accounts.groups.model import Group
 from tests.api.conftest import Node, expect_problem
 from tests.api.support.accounts import id_of
 from tests.api.support.bookings import TOMORROW, TOMORROW_AT_TEN, post_booking
+from tests.api.support.imports import import_table
 from tests.api.support.paths import GROUPS, HQ
 from tests.api.support.responses import expect_ok
 from tests.api.support.spaces import FOUNDERS, get_space, reserve_attic, slots_by_seat
@@ -37,6 +39,46 @@ async def test_admin_creates_renames_fills_and_deletes_group(node: Node) -> None
     await expect_problem(await node.get(path, admin), 404, "not-found")
     await expect_problem(await node.delete(path, admin), 404, "not-found")
     assert (await expect_ok(await node.get("/api/v1/me", alice)))["groups"] == []
+
+
+DAISY = {"id": "daisy", "name": "Ромашка"}
+
+
+@pytest.mark.parametrize("name", ["Ромашка", " ромашка ", "Рома\u200bшка", "Daisy"])
+async def test_name_of_another_group_is_refused_only_to_administrators(node: Node, name: str) -> None:
+    admin, alice = await node.admin(), await node.user()
+    for group in (DAISY, FOUNDERS):
+        await expect_ok(await node.post(GROUPS, group, admin), 201)
+    for token, status, code in ((admin, 409, "group-exists"), (alice, 403, "forbidden")):
+        await expect_problem(await node.post(GROUPS, {"id": "twin", "name": name}, token), status, code)
+        await expect_problem(await node.patch(f"{GROUPS}/founders", {"name": name}, token), status, code)
+    await expect_problem(await node.patch(f"{GROUPS}/nowhere", {"name": name}, admin), 404, "not-found")
+    assert (await node.patch(f"{GROUPS}/daisy", {"name": name}, admin)).status == 204
+
+
+async def test_blank_name_and_id_that_is_a_name_are_refused(node: Node) -> None:
+    admin = await node.admin()
+    created = await expect_ok(await node.post(GROUPS, {"id": "first", "name": "  Sales "}, admin), 201)
+    assert created["name"] == "Sales"
+    await expect_problem(await node.post(GROUPS, {"id": "sales", "name": "Shop"}, admin), 409, "group-exists")
+    await expect_problem(await node.post(GROUPS, {"id": "blank", "name": "  "}, admin), 422, "invalid-body")
+    await expect_problem(await node.patch(f"{GROUPS}/first", {"name": " "}, admin), 422, "invalid-body")
+
+
+async def test_stored_twin_keeps_its_name_and_a_retry_gets_its_first_answer(node: Node) -> None:
+    admin, key = await node.admin(), {"Idempotency-Key": "daisy"}
+    await expect_ok(await node.post(GROUPS, DAISY, admin, **key), 201)
+    node.replica.state.accounts.put_group(Group("twin", DAISY["name"], "1.0"))
+    assert (await node.patch(f"{GROUPS}/twin", {"name": DAISY["name"]}, admin)).status == 204
+    assert (await node.delete(f"{GROUPS}/daisy", admin)).status == 204
+    await expect_ok(await node.post(GROUPS, DAISY, admin, **key), 201)
+
+
+async def test_staff_list_gives_no_new_group_an_id_that_is_a_name(node: Node) -> None:
+    await expect_ok(await node.post(GROUPS, {"id": "first", "name": "Romashka"}, await node.admin()), 201)
+    table = "login,team\nann,Romashka\nbob,Ромашка\ncat,R&D\ndan,R-D\n"
+    assert (await import_table(node, "people", table))["added"] == 4
+    assert (await import_table(node, "people", table))["unchanged"] == 4
 
 
 @pytest.mark.parametrize(

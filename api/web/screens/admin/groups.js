@@ -37,7 +37,8 @@ async function create() {
     pattern: "[a-z][a-z0-9_\\-]*",
     autocapitalize: "none",
   });
-  const taken = (await stillWanted(api.get(ALL))).items.map((each) => each.id);
+  const { items } = await stillWanted(api.get(ALL));
+  const taken = items.flatMap((group) => [group.id, group.name.trim().toLowerCase()]);
   const made = await form({
     title: t("newGroup"),
     send: t("create"),
