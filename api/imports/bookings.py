@@ -436,7 +436,11 @@ def _booking(
     slots = _slots(space, row, start_cell, end_cell)
     booking_id = uuid7(now_ms)
     user_id = user.id if user else ""
-    stored_places.check_booking(state, row, ledger.second_desks, user_id, place, now_ms)
+    stored_places.check_booking(state, row, place, now_ms)
+    for other in stored_places.doubled_bookings(
+        state, directory.stored_bookings, user_id, _name_without_login(row), place
+    ):
+        ledger.second_desks.add(row, other.id, stored_places.booking_text(state, other))
     is_room = state.spaces.is_room(space.id, seat_id)
     meeting = attendees.read(state, row, directory, ledger, booking_id, user_id, is_room=is_room)
     if meeting is not None:
@@ -487,7 +491,7 @@ def is_skipped_as_changed(
 def _former_booking(
     state: State, row: Row, directory: Directory, place: Place, user: User | None
 ) -> Booking | None:
-    for booking in directory.former_bookings.at(place):
+    for booking in directory.stored_bookings.formerly_at(place):
         # The name of a guest or of a deleted member is no longer stored.
         if _names_owner(state, row, user, booking) or (user is None and booking.user_id == ERASED):
             return booking
@@ -500,5 +504,10 @@ def _names_owner(state: State, row: Row, user: User | None, booking: Booking) ->
     details = state.bookings.details_of(booking)
     owner = state.accounts.users.get(booking.user_id)
     known_as = (details and details.guest) or (owner and not row.get("guest") and owner.display_name) or ""
+    return not row.get("login") and tidy(known_as).split() == _name_without_login(row).split()
+
+
+def _name_without_login(row: Row) -> str:
+    """Return the name under which the row's person would be a guest, or "" if the row has a login."""
     name = row.get("guest") or row.get("who") or row.get("email") or row.get("creator")
-    return not row.get("login") and tidy(known_as).split() == name[:MAX_GUEST_CHARS].split()
+    return "" if row.get("login") else name[:MAX_GUEST_CHARS]

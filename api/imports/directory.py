@@ -3,7 +3,7 @@
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.person_lookup import people_named
 from deskraft.api.core.problems import ApiError
-from deskraft.api.imports.former_places import FormerBookings
+from deskraft.api.imports.former_places import StoredBookings
 from deskraft.api.imports.reader.columns import ADDRESS
 from deskraft.api.imports.reader.errors import shortened
 from deskraft.api.imports.reader.table import Row
@@ -20,7 +20,7 @@ class Directory:
         self._space_id = space_id
         self._space_ids: dict[str, str | None] = {}
         self._seats: dict[str, tuple[Space, NameIndex, NameIndex]] = {}
-        self.former_bookings = FormerBookings()  # An import of bookings loads these before its first row.
+        self.stored_bookings = StoredBookings()  # An import of bookings loads these before its first row.
 
     def space(self, state: State, row: Row) -> Space:
         """Return the row's space, matched by id or name. If the row names none and only one space exists, return that space.

@@ -1,9 +1,10 @@
 """Finds the bookings and fixed desks that were cancelled, moved or ended.
 
-A row that names one of them is skipped, so that importing a file again undoes nothing.
+A row that names one of them is skipped, so that importing a file again undoes nothing. The same pass over the
+bookings finds those of guests, for which the state has no index.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 
 from msgspec.structs import replace
@@ -13,20 +14,23 @@ from deskraft.api.imports.reader.table import Row
 from deskraft.node.replica import Replica
 from deskraft.statemachine.booking.assignments.model import Assignment, NewAssignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
+from deskraft.wire.names import name_key
 
 Place = tuple[str, str, int, int]  # A space id, a seat id, and the first and the end cell.
 
 _BOOKINGS_A_TURN = 500
 
 
-class FormerBookings:
-    """Bookings by the seats and times that they have had, and no longer hold."""
+class StoredBookings:
+    """Bookings by the seats and times that they no longer hold, and guests' live bookings by name."""
 
     def __init__(self) -> None:
         self._by_place: dict[Place, dict[str, Booking]] = {}
+        self._ids_by_guest: dict[tuple[str, int], list[str]] = {}  # By the name's key and the UTC day.
 
     async def load(self, replica: Replica) -> None:
         """Read the state's bookings, and the archived ones whose date is still to come.
@@ -43,15 +47,22 @@ class FormerBookings:
             for booking in bookings:
                 self._add(state, booking)
 
-    def at(self, place: Place) -> Iterator[Booking]:
+    def formerly_at(self, place: Place) -> Iterator[Booking]:
         """Yield a booking of each person who had this seat and time."""
         yield from self._by_place.get(place, {}).values()
 
+    def ids_of_guest(self, name: str, day: int) -> Sequence[str]:
+        """Return the ids of a guest's bookings that overlap a UTC day, and were live when they were read."""
+        return self._ids_by_guest.get((name_key(name), day), ())
+
     def _add(self, state: State, booking: Booking) -> None:
+        details = state.bookings.details_of(booking)
+        guest = details.guest if details else ""
         for former in former_versions(state, booking):
-            details = state.bookings.details_of(booking)
-            person = (details and details.guest) or booking.user_id
-            self._by_place.setdefault(_place_of(former), {})[person] = former
+            self._by_place.setdefault(_place_of(former), {})[guest or booking.user_id] = former
+        if guest and booking.status in LIVE:
+            for day in days_of(booking.start_cell, booking.end_cell):
+                self._ids_by_guest.setdefault((name_key(guest), day), []).append(booking.id)
 
 
 def former_versions(state: State, booking: Booking) -> list[Booking]:

@@ -155,7 +155,7 @@ class Review:
     async def prepare(self) -> None:
         """Read what the rows are compared with. Raises UnavailableError, after which it can be retried."""
         if self.what == "bookings":
-            await self._directory.former_bookings.load(self._replica)
+            await self._directory.stored_bookings.load(self._replica)
 
     async def check_rows(
         self,

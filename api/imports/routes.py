@@ -111,7 +111,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     now_ms = context.services.replica.now_ms()
     directory = Directory(body.space_id)
     if body.what == "bookings":
-        await directory.former_bookings.load(context.services.replica)
+        await directory.stored_bookings.load(context.services.replica)
     plans = [_with_questions(await _in_turns(context, body, rows, directory, now_ms), table)]
     if dry_run:
         actions = check_rows(context, plans[0].command)
@@ -122,7 +122,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
         nonlocal fresh
         if not fresh:
             renewed = Directory(body.space_id)
-            renewed.former_bookings = directory.former_bookings
+            renewed.stored_bookings = directory.stored_bookings
             plans[0] = _with_questions(_plan(state, body, rows, renewed, now_ms), table)
         fresh = False
         if plans[0].ledger.errors:

@@ -1,6 +1,6 @@
 """Compares imported bookings and fixed desks with the stored ones that they collide with.
 
-An import only adds. So a corrected row would leave its member with both the stored desk and the new one.
+An import only adds. So a corrected row would leave its person with both the stored seat and the new one.
 """
 
 from collections.abc import Iterator
@@ -10,6 +10,7 @@ from datetime import datetime
 from deskraft.api.core.local_time import zone_of
 from deskraft.api.core.views.assignments import date_text
 from deskraft.api.core.views.seat_holders import with_pending_changes
+from deskraft.api.imports.former_places import Place, StoredBookings
 from deskraft.api.imports.reader.errors import LineError
 from deskraft.api.imports.reader.table import Row, Table
 from deskraft.statemachine.booking.assignments import days
@@ -29,15 +30,15 @@ QUESTION = "second-desk"
 
 @dataclass
 class SecondDesks:
-    """The stored desks that rows would double, and those that the file itself lists, by id."""
+    """The stored desks and rooms that rows would double, and those that the file itself lists, by id."""
 
     doubled: dict[str, LineError] = field(default_factory=dict)
     listed: set[str] = field(default_factory=set)
 
     def add(self, row: Row, stored_id: str, description: str) -> None:
-        """Record that the row's member already has this desk at the same time."""
+        """Record that the row's person already has this seat at the same time."""
         if stored_id not in self.doubled:
-            detail = f"this member already has a desk then, which an import does not replace: {description}"
+            detail = f"this person already has a seat then, which an import does not replace: {description}"
             self.doubled[stored_id] = row.error("seat", "second-desk", detail, description)
 
     def extend(self, later: SecondDesks) -> None:
@@ -54,18 +55,16 @@ class SecondDesks:
         first = errors[0].asking(QUESTION, KEEP_BOTH)
         if len(errors) > 1:
             first.detail += f", and {len(errors) - 1} more"
-        first.detail += ". Cancel or end the stored desks first, or keep both"
+        first.detail += ". Cancel or end the stored ones first, or keep both"
         return [first.view()]
 
 
-def check_booking(
-    state: State, row: Row, found: SecondDesks, user_id: str, place: tuple[str, str, int, int], now_ms: int
-) -> None:
-    """Check a new booking at `place`: a space, a seat, and its first and end cell. Raises `LineError`."""
+def check_booking(state: State, row: Row, place: Place, now_ms: int) -> None:
+    """Raise `LineError` if a new booking at this place would move a stored one, or collide with one."""
     space_id, seat_id, start_cell, end_cell = place
     original = state.bookings.by_id.get(row.metadata.get("id", ""))
     if original and _is_live_elsewhere(original, place, now_ms):
-        description = _booking_text(state, original)
+        description = booking_text(state, original)
         detail = (
             f"the booking with this id is stored as {description}, and an import moves no booking: "
             "move it on the page, or clear the id to add another"
@@ -79,13 +78,24 @@ def check_booking(
         with_pending_changes(state, space_id, seat_id, of_seat), start_cell, end_cell
     ):
         raise taken_error(state, row, booking)
-    if not user_id or state.spaces.is_room(space_id, seat_id):
-        return
-    utc_days = days_of(start_cell, end_cell)
-    of_user = [by_id[booking_id] for day in utc_days for booking_id in state.bookings.live_on(user_id, day)]
-    for booking in _overlapping(of_user, start_cell, end_cell):
-        if not state.spaces.is_room(booking.space_id, booking.seat_id):
-            found.add(row, booking.id, _booking_text(state, booking))
+
+
+def doubled_bookings(
+    state: State, stored: StoredBookings, user_id: str, name: str, place: Place
+) -> list[Booking]:
+    """Return the bookings of a seat of the same kind that the member, or a guest of this name, has then."""
+    space_id, seat_id, start_cell, end_cell = place
+    ids: list[str] = []
+    for day in days_of(start_cell, end_cell):
+        ids += state.bookings.live_on(user_id, day)
+        ids += stored.ids_of_guest(name, day)
+    bookings = list(filter(None, map(state.bookings.by_id.get, ids)))
+    is_room = state.spaces.is_room(space_id, seat_id)
+    return [
+        booking
+        for booking in _overlapping(bookings, start_cell, end_cell)
+        if booking.status in LIVE and state.spaces.is_room(booking.space_id, booking.seat_id) == is_room
+    ]
 
 
 def check_assignment(
@@ -106,7 +116,7 @@ def check_assignment(
 
 def taken_error(state: State, row: Row, booking: Booking) -> LineError:
     """Return the error for a row whose seat has this booking."""
-    description = _booking_text(state, booking)
+    description = booking_text(state, booking)
     return row.error("seat", "seat-taken", f"the seat is taken by the booking {description}", description)
 
 
@@ -115,7 +125,7 @@ def local_text(space: Space, cell: int) -> str:
     return f"{datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(space.timezone)):%Y-%m-%d %H:%M}"
 
 
-def _is_live_elsewhere(booking: Booking, place: tuple[str, str, int, int], now_ms: int) -> bool:
+def _is_live_elsewhere(booking: Booking, place: Place, now_ms: int) -> bool:
     if booking.status not in LIVE or booking.end_cell * CELL_MS <= now_ms:
         return False
     return (booking.space_id, booking.seat_id, booking.start_cell, booking.end_cell) != place
@@ -127,7 +137,7 @@ def _overlapping(bookings: list[Booking], start_cell: int, end_cell: int) -> Ite
     )
 
 
-def _booking_text(state: State, booking: Booking) -> str:
+def booking_text(state: State, booking: Booking) -> str:
     space = state.spaces.by_id[booking.space_id]
     details = state.bookings.details_of(booking)
     person = details.guest if details and details.guest else _login(state, booking.user_id)

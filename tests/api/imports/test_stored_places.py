@@ -42,10 +42,36 @@ async def test_job_and_import_of_history_ask_too(node):
     assert questions((await run_job(node, bookings("A2")))["result"]["lines"]) == ASKED
 
 
-async def test_guests_and_other_weekdays_ask_nothing(node):
-    for seat in ("A1", "A2"):
-        table = bookings(seat, login="Vera").replace("login", "guest")
-        assert (await import_table(node, "bookings", table))["added"] == 1
+async def import_for(node, who, *seats, **more):
+    return await import_table(node, "bookings", bookings(*seats, login=who).replace("login", "who"), **more)
+
+
+async def make_rooms(node):
+    await import_table(node, "seats", "seat,kind,capacity\nR1,room,4\nR2,room,4\n")
+
+
+@pytest.mark.parametrize(("who", "again"), [("admin", "admin"), ("Vera Orlova", "vera  orlova")])
+@pytest.mark.parametrize(("first", "second"), [("A1", "A2"), ("R1", "R2")])
+async def test_corrected_seat_of_a_member_or_guest_asks(node, who, again, first, second):
+    await make_rooms(node)
+    await import_for(node, who, first)
+    assert questions((await import_for(node, again, second))["lines"]) == ASKED
+    job = await run_job(node, bookings(second, login=again).replace("login", "who"))
+    assert questions(job["result"]["lines"]) == ASKED
+    assert (await import_for(node, who, first, second, dry=True))["added"] == 1
+    assert (await import_for(node, again, second, answers=BOTH))["added"] == 1
+
+
+async def test_corrected_desk_of_a_guest_who_has_become_a_member_asks(node):
+    await import_for(node, "Vera Orlova", "A1")
+    await import_table(node, "people", "login,name\nvera,Vera Orlova\n")
+    assert questions((await import_for(node, "Vera Orlova", "A2"))["lines"]) == ASKED
+
+
+async def test_room_beside_a_desk_other_guests_and_other_weekdays_ask_nothing(node):
+    await make_rooms(node)
+    for who, seat in (("admin", "A1"), ("admin", "R1"), ("Vera", "A2"), ("Vera", "R2"), ("Nora", "A3")):
+        assert (await import_for(node, who, seat))["added"] == 1
     await import_table(node, "assignments", fixed_desks("A1", weekdays="tue"))
     assert (await import_table(node, "assignments", fixed_desks("A2", weekdays="wed")))["added"] == 1
 
