@@ -1,6 +1,5 @@
 """Tests that the paths listed by the nightly run exist, and that it reruns every randomized test with fresh seeds."""
 
-import ast
 import json
 import re
 from types import SimpleNamespace
@@ -8,15 +7,15 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
-from scripts.tools.nightly import mutants, mutations, run
+from scripts.tools.nightly import run
 
 
 def test_paths_listed_by_nightly_run_exist() -> None:
-    named = [*run.COMPUTING, run.SABOTAGE, run.MAY_FAIL, *mutants.TESTS, *mutations.ROOMS]
+    named = [*run.COMPUTING, run.SABOTAGE, run.MAY_FAIL]
     assert [path for path in named if not (run.ROOT / path).exists()] == []
 
 
-def test_lighthouse_and_mutants_run_only_on_demand() -> None:
+def test_lighthouse_runs_only_on_demand() -> None:
     assert run._arguments([]).parts == [
         "planted",
         "other-variants",
@@ -28,7 +27,7 @@ def test_lighthouse_and_mutants_run_only_on_demand() -> None:
         "api",
         "simulation",
     ]
-    assert run._arguments(["--only", "page,mutants,storm"]).parts == ["page", "mutants", "chaos"]
+    assert run._arguments(["--only", "page,storm"]).parts == ["page", "chaos"]
 
 
 def test_variants_names_both_of_its_halves() -> None:
@@ -126,17 +125,3 @@ def test_only_known_helpers_read_test_seed() -> None:
     helpers = (file for file in files if not file.name.startswith("test_"))
     reading = {file.name for file in helpers if "seed_of_run(" in file.read_text(encoding="utf-8")}
     assert reading == {"seeds.py", "arena.py"}
-
-
-def test_type_annotations_are_not_mutated() -> None:
-    source = "x: int | None = a | b\ndef inner(y: int | None) -> int | None: ..."
-    places = mutations._places(ast.parse(source).body)
-    assert [ast.unparse(node) for node, _ in places] == ["a | b"]
-
-
-def test_mutants_marked_equivalent_exist_and_have_reason() -> None:
-    marked = mutations.equivalent()
-    files = {f"deskraft/{key.split()[0]}" for key in marked}
-    keys = {mutant.key for file in files for mutant in mutations.mutants_of(file)}
-    assert marked.keys() - keys == set()
-    assert all(marked.values())

@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 @pytest.mark.parametrize(("seed", "members"), [(4, 3), (51, 5)])
 def test_fixed_seeds_have_no_violation(seed: int, members: int) -> None:
-    """Run one simulation per cluster size. Mutation testing uses these runs too; the corpus has many more."""
+    """Run one simulation per cluster size. The corpus has many more."""
     World(seed, Settings(members=members)).run()
 
 

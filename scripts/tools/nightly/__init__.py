@@ -1,1 +1,1 @@
-"""Randomised testing: fresh seeds, chaos runs, mutation testing."""
+"""Randomised testing: fresh seeds and chaos runs."""

@@ -62,15 +62,13 @@ parts that share the remaining time, half a minute each at least:
   api         random requests to a real cluster, as ./scripts/conformance
   simulation  simulated clusters with fresh seeds
 
-reports that run only when --only names them:
+a report that runs only when --only names it:
   page        the page's loading time: Lighthouse, and a slow network
-  mutants     mutation testing, for a share of the time; lists the mutants that no fast test catches
 
 what to do with a finding (a fault of the product blocks the release):
   a simulator seed        ./scripts/nightly --keep SEED adds it to the corpus that ./scripts/test runs
   a Hypothesis example    copy it from the log into the test, as @example(...)
-  chaos or api            fix it and write a test: runs on real processes do not repeat exactly
-  a surviving mutant      write a test that catches it, and check with ./scripts/mutants FILE"""
+  chaos or api            fix it and write a test: runs on real processes do not repeat exactly"""
 
 
 @dataclass
@@ -241,15 +239,6 @@ def _page(part: Part, given: Time) -> None:
         part.findings.append(part.summary)
 
 
-def _mutants(part: Part, given: Time) -> None:
-    words = ["--minutes", given.minutes, "--seed", str(given.seed)]
-    # Allow 30 extra minutes, because all tests run once for measurement before the first mutant.
-    if _run(
-        part, Time(given.seed, given.seconds + 1800, given.folder), "scripts.tools.nightly.mutants", *words
-    ):
-        part.findings.append(f"no mutant could be tried: {part.summary}")
-
-
 # part name -> (share of the remaining time, function). A share of 0 means that the part runs to completion.
 PARTS: dict[str, tuple[float, Callable[[Part, Time], None]]] = {
     "planted": (0, _planted),
@@ -259,15 +248,14 @@ PARTS: dict[str, tuple[float, Callable[[Part, Time], None]]] = {
     "tests": (0, _tests),
     "stock": (0, _stock),
     "page": (0, _page),
-    "mutants": (0.2, _mutants),
     "chaos": (0.2, _chaos),
     "api": (0.1, _api),
     "simulation": (0.5, _simulation),
 }
-ON_DEMAND = ("page", "mutants")
+ON_DEMAND = ("page",)
 # --only takes these names too. "storm" was the name of "chaos" up to 0.6.0.
 ALIASES = {"variants": ("other-variants", "end-to-end"), "storm": ("chaos",)}
-PYTHON_ONLY = {"mutants", "api", "simulation"}  # These parts run no system program.
+PYTHON_ONLY = {"api", "simulation"}  # These parts run no system program.
 
 
 def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
