@@ -2,8 +2,6 @@
 
 import argparse
 import asyncio
-import subprocess
-import sys
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any
@@ -42,25 +40,10 @@ def test_benchmark_rejects_invalid_number_of_bookings() -> None:
             parse(["--bookings", text])
 
 
-def test_peers_and_against_options_select_side_by_side_benchmark(capsys: pytest.CaptureFixture[str]) -> None:
+def test_default_run_has_every_peer_and_a_chosen_case_only_the_baseline() -> None:
     assert parse([]).peers == list(PEERS)
     assert {"office", "worst", "growth", "mix"} < set(parse([]).case) < set(CASES)
-    assert not parse(["--case", "book"]).paired
-    for words in (["--peers", "etcd"], ["--against", "HEAD"]):
-        assert parse(words).paired
-        with pytest.raises(SystemExit):
-            parse([*words, "--case", "links"])
-        assert "a paired run has these cases" in capsys.readouterr().err
-
-
-@pytest.mark.nightly
-@pytest.mark.timeout(900)
-def test_archive_benchmark_runs_on_generated_history() -> None:
-    """The benchmark itself verifies the booking histories, a yearly total, and that an archive transfer resumes after a kill."""
-    command = [sys.executable, "-m", "scripts.tools.benchmarks", "--case", "archive", "--seconds", "2"]
-    ran = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert ran.returncode == 0, ran.stderr
-    assert "archive: a new member without load" in ran.stdout
+    assert parse(["--case", "book"]).peers == ["aiohttp"]
 
 
 def test_benchmark_ratios_are_computed_per_round() -> None:

@@ -1,10 +1,7 @@
 """Tests that the performance page matches the stored benchmark results, and that the benchmarks measure what they claim."""
 
 import asyncio
-import json
 import shutil
-import subprocess
-import sys
 import zlib
 from contextlib import closing, suppress
 from itertools import count
@@ -18,12 +15,11 @@ import pytest
 from scripts import benchmark
 from scripts.tools.benchmarks import over_http, paired
 from scripts.tools.benchmarks.goals import published, recorded, table
-from scripts.tools.benchmarks.goals.streams import Tracker
 from scripts.tools.benchmarks.load import Load, Request, Tally
 from scripts.tools.benchmarks.office import heavy, pages, plain, scaling
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
-from scripts.tools.benchmarks.processes import Nodes
 from scripts.tools.benchmarks.report import Machine, Report, targets_of
+from scripts.tools.cluster.cluster import ProcessCluster
 from scripts.tools.release import fixtures
 
 
@@ -54,7 +50,7 @@ def test_every_published_figure_is_one_that_the_benchmark_measures() -> None:
 def test_saturated_case_is_judged_by_its_cpu_against_the_release(cpu_ms: list[float], is_met: bool) -> None:
     costs = {OURS: cpu_ms, "1.0.0": [1, 2, 1], CONSTANT: [0.1] * 3}
     series = [Series("book", system, [500] * 3, [900] * 3, [1] * 3, cost) for system, cost in costs.items()]
-    assert [target.met for target in targets_of(table.figures_of([], series, "1.0.0"))] == [is_met]
+    assert [target.met for target in targets_of(table.figures_of(series, "1.0.0"))] == [is_met]
 
 
 async def test_clusters_are_loaded_at_once_for_cpu_time_and_in_turn_for_rates(
@@ -74,7 +70,7 @@ async def test_clusters_are_loaded_at_once_for_cpu_time_and_in_turn_for_rates(
     monkeypatch.setattr(paired, "renew", AsyncMock())
     systems = [
         paired.System(name, Mock(spec=kind, addresses=[("127.0.0.1", 1)]), Mock())
-        for name, kind in ((OURS, paired.Nodes), ("HEAD", paired.Nodes), ("etcd", paired.Servers))
+        for name, kind in ((OURS, ProcessCluster), ("HEAD", ProcessCluster), ("etcd", paired.Servers))
     ]
     measured = await paired.in_turns("book", systems, 2, 1.0, [])
     assert [(series.per_second, series.cpu_ms) for series in measured] == [([1_000] * 2, [1] * 2)] * 3
@@ -121,7 +117,7 @@ async def test_snapshot_after_a_burst_counts_against_cpu_and_rate(monkeypatch: p
     monkeypatch.setattr(over_http, "loaded", AsyncMock(return_value=(Tally(seconds=2), 4.0)))
     world = Mock()
     world.ledger.total.side_effect = [0, 3_000]
-    nodes = Mock(Nodes, cpu_seconds=lambda: sum(clock))
+    nodes = Mock(ProcessCluster, cpu_seconds=lambda: sum(clock))
     tally, cpu_seconds = await over_http.loaded_until_rest(nodes, Mock(), world, seconds=2)
     # A fifth of the snapshot belongs to the warm-up.
     assert (cpu_seconds, tally.seconds) == pytest.approx((4.8, 2.4))
@@ -135,7 +131,7 @@ def test_lead_over_the_best_peer_is_the_ratio_of_the_published_medians() -> None
         CONSTANT: [9000] * 3,
     }
     series = [Series("book", system, each, [1] * 3, [1] * 3) for system, each in rates.items()]
-    assert table.figures_of([], series)["book.lead"] == 1500 / 1250
+    assert table.figures_of(series)["book.lead"] == 1500 / 1250
 
 
 def test_saving_benchmark_run_replaces_previous_results_of_its_cases_only(tmp_path: Path) -> None:
@@ -151,10 +147,10 @@ def test_saving_benchmark_run_replaces_previous_results_of_its_cases_only(tmp_pa
             Series("book", "v1", [3000], [40], [0.8]),
             Series("book", CONSTANT, [20_000], [5], [0.1]),
         ]
-        figures = table.figures_of([], series)
+        figures = table.figures_of(series)
         assert (figures["book.cpu"], figures["book.lead"]) == (4, rate / 2000)
         figures |= {key: rate for key in table.GOALS if table.case_of(key) in ("office", "rush")}
-        report = Report(machine, 1, [], [], [], series, figures=figures)
+        report = Report(machine, 1, [], [], series, figures=figures)
         recorded.record(report, version, "--case book", tmp_path)
     page = (tmp_path / recorded.PAGE).read_text(encoding="utf-8")
     for row in (
@@ -169,17 +165,6 @@ def test_saving_benchmark_run_replaces_previous_results_of_its_cases_only(tmp_pa
     assert {"Deskraft newer", "6,000"} <= set(
         ElementTree.parse(tmp_path / recorded.CHART).getroot().itertext()
     )
-
-
-@pytest.mark.parametrize("second", [(9, 10), (9,), (10, 9), (9, 9, 10)])
-async def test_lost_repeated_or_reordered_stream_events_are_detected(second: tuple[int, ...]) -> None:
-    tracker = Tracker()
-    for indexes in ((9, 10), second):
-        reader = tracker.reader(b"")
-        for index in indexes:
-            reader.data_received(b"id: %d.0\nda" % index)
-            reader.data_received(b"ta: {}\n\n")
-    assert tracker.complete(2) == (second == (9, 10))
 
 
 async def test_stream_lag_is_the_age_of_the_oldest_event_on_arrival(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -236,17 +221,6 @@ def test_scaling_benchmark_is_skipped_without_cpu_quotas(
     assert [each.name for each in tmp_path.iterdir()] == ["memberships"]
 
 
-@pytest.mark.nightly
-def test_latency_over_delayed_links_is_at_least_one_round_trip(tmp_path: Path) -> None:
-    """A response faster than one round trip would have bypassed either the delaying proxy or the quorum."""
-    words = ["--case", "links", "--seconds", "1", "--json", str(tmp_path / "figures")]
-    subprocess.run([sys.executable, "-m", "scripts.tools.benchmarks", *words], check=True)
-    figures = json.loads((tmp_path / "figures").read_bytes())["figures"]
-    assert set(figures) == {key for key in table.GOALS if table.case_of(key) == "links"}
-    # The bound is just below 1 because timers have millisecond resolution.
-    assert min(figures.values()) > 0.95
-
-
 @pytest.mark.parametrize("case", ["availability", "history", "mix"])
 async def test_paired_rounds_send_the_newest_tokens(case, monkeypatch):
     """A renewal ends the earlier access tokens, which the reading scripts have built into their requests."""
@@ -264,7 +238,7 @@ async def test_paired_rounds_send_the_newest_tokens(case, monkeypatch):
     monkeypatch.setattr(paired, "renew", renew)
     monkeypatch.setattr(paired, "Load", lambda _addresses, _users, script: script)
     monkeypatch.setattr(paired.over_http, "loaded_until_rest", loaded_until_rest)
-    monkeypatch.setattr(paired.over_http, "figures_of", lambda _case: figures)
-    nodes = Mock(paired.Nodes, addresses=[])
+    monkeypatch.setattr(paired.over_http, "figures_of", lambda: figures)
+    nodes = Mock(ProcessCluster, addresses=[])
     await paired.in_turns(case, [paired.System(OURS, nodes, paired.cases.World([]))], 2, 1.0, [])
     assert is_newest == [True] * 4

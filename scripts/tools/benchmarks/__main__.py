@@ -13,35 +13,30 @@ from pathlib import Path
 import msgspec
 import uvloop
 
-from deskraft.demo import LaunchError, log_progress
+from deskraft.demo import log_progress
 from scripts import benchmark
 from scripts.tools.benchmarks import (
-    over_http,
     paired,
     report,
 )
-from scripts.tools.benchmarks.goals import links, recorded, streams, table
-from scripts.tools.benchmarks.history import costs
-from scripts.tools.benchmarks.history.figure import Figure
+from scripts.tools.benchmarks.goals import recorded, table
+from scripts.tools.benchmarks.history import growth
 from scripts.tools.benchmarks.office import (
     crowd,
     delivery,
     flood,
     heavy,
     logins,
-    outage,
     plain,
-    proxies,
-    required,
     rush,
     scaling,
     writes,
 )
-from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.people import SetupFailedError
-from scripts.tools.benchmarks.processes import ROOT, disk_sync_ms
+from scripts.tools.benchmarks.processes import disk_sync_ms
 from scripts.tools.benchmarks.worst import run as worst
 from scripts.tools.benchmarks.worst.meters import Work
+from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.machine_speed import python_work_ms
 from scripts.tools.measuring import measuring
 
@@ -53,13 +48,9 @@ GOAL_CASES: dict[str, Callable[[Path, Namespace], Coroutine[None, None, dict[str
     "crowd": crowd.run,
     "rush": rush.run,
     "delivery": delivery.run,
-    "outage": outage.run,
-    "proxies": proxies.run,
     "logins": logins.run,
     "scaling": scaling.run,
-    "required": required.run,
-    "streams": streams.run,
-    "links": links.run,
+    "growth": growth.run,
 }
 
 
@@ -117,45 +108,30 @@ def main() -> int:
     load_before, work_before_ms = os.getloadavg()[0], python_work_ms()
     parent = ROOT / "data"  # Use a real disk: /tmp may be a tmpfs, where fsync costs nothing.
     parent.mkdir(exist_ok=True)
-    http_figures: list[Figures] = []
-    history: list[Figure] = []
     series: list[paired.Series] = []
-    paired_violations: list[str] = []
-    http_cases = [name for name in chosen.case if name in benchmark.HTTP_CASES]
+    violations: list[str] = []
     with tempfile.TemporaryDirectory(prefix="bench-", dir=parent) as name:
         folder = Path(name)
         sync_ms = disk_sync_ms(folder)
         try:
-            if chosen.paired and http_cases:
-                series, paired_violations = uvloop.run(paired.run(folder, chosen))
-            elif http_cases:
-                (folder / "nodes").mkdir()
-                http_figures = uvloop.run(
-                    over_http.run(folder / "nodes", http_cases, "aiohttp" in chosen.peers, chosen.seconds)
-                )
+            if set(chosen.case) & set(benchmark.HTTP_CASES):
+                series, violations = uvloop.run(paired.run(folder, chosen))
             for case in (each for each in chosen.case if each in GOAL_CASES):
                 log_progress(f"case {case}")
                 (folder / f"case-{case}").mkdir()
                 figures |= uvloop.run(GOAL_CASES[case](folder / f"case-{case}", chosen))
-            if set(chosen.case) & set(benchmark.HISTORY_CASES):
-                history = uvloop.run(costs.run(folder, chosen))
-        except (LaunchError, SetupFailedError, OSError, EOFError, RuntimeError, TimeoutError) as error:
+        except (SetupFailedError, OSError, EOFError, RuntimeError, TimeoutError) as error:
             print(
                 f"bench: VIOLATED: not measured to the end: {type(error).__name__}: {error}", file=sys.stderr
             )
             return 1
-    figures |= table.figures_of(http_figures, series, paired.compared(chosen)[0])
+    figures |= table.figures_of(series, paired.compared(chosen)[0])
     result = report.Report(
         report.machine(sync_ms, load_before, work_before_ms),
         chosen.seconds,
-        http_figures,
-        report.targets_of(figures) + report.goals_of(history),
-        [
-            *(text for case in http_figures for text in case.violations),
-            *paired_violations,
-        ],
+        report.targets_of(figures),
+        violations,
         series,
-        history=history,
         figures=figures,
         not_judged=report.unmeasured_targets(chosen.case, figures),
     )

@@ -20,7 +20,6 @@ HQ_HOURS = range(24)
 HQ_TAKEN_EVERY = 8  # Booking every 8th slot gives 150 bookings a day, so every user has one each day.
 HISTORY_ITEMS = 50  # Bookings per user: one full page of history.
 ARENA_SEATS = 20
-OFFICE_HOURS = range(5, 19)  # UTC hours that correspond to 08:00-22:00 in Moscow.
 HALLS = 10
 HALL_SEATS = 40
 WRITE_SHARE = 0.1

@@ -3,7 +3,8 @@
 At a fixed rate, a connection also waits until its next request is due. The due times do not depend on the responses, and latency
 runs from the due time, so a slow response counts against every request that it delays.
 
-The generator shares the machine with the servers, so it does minimal work. Requests are prebuilt bytes, and only a response's
+This is the generator of all benchmarks. It shares the machine with the servers and must saturate them, which
+the chaos workload's clients are too costly to do. So requests are prebuilt bytes, and only a response's
 status, length and body are parsed. The case's script validates the response.
 
 If the connection breaks, or the response is 429 or 503 and the case allows that, the request is retried on the next node with
@@ -61,7 +62,6 @@ class Tally:
     errors: Counter[str] = field(default_factory=Counter)  # Failed attempts, counted by cause.
     failed: int = 0  # Requests abandoned after GIVE_UP_SECONDS.
     violations: list[str] = field(default_factory=list)
-    own_cpu_seconds: float = 0.0
 
     def violate(self, text: str) -> None:
         """Record a violation. Only the first MAX_VIOLATIONS are kept."""
@@ -88,8 +88,6 @@ class Load:
         self.targets = targets
         self.script = script
         self.tally = Tally()
-        # Indexes of targets that are down. Users do not return to these home targets.
-        self.away: set[int] = set()
         self.ending = False
         self._idle = asyncio.Event()
         self._busy = users
@@ -105,14 +103,13 @@ class Load:
         await asyncio.sleep(warm_up_seconds)
         # Violations during the warm-up still count.
         tally = self.tally = Tally(violations=self.tally.violations)
-        began, own = time.perf_counter(), time.process_time()
+        began = time.perf_counter()
         self.on_measuring()
         await asyncio.sleep(seconds)
         if and_until is not None:
             await asyncio.wait([and_until])
         self.on_measured()
         tally.seconds = time.perf_counter() - began
-        tally.own_cpu_seconds = time.process_time() - own
         tally.answered = len(tally.latencies)
         self.ending = True
         try:
@@ -255,7 +252,7 @@ class _Connection:
         if self._load.ending:
             self._rest()
             return
-        if self._target != self._home and self._home not in self._load.away:
+        if self._target != self._home:
             self._target = self._home
             assert self._transport is not None
             self._transport.abort()  # The abort triggers `lost`, which reconnects to the home target.

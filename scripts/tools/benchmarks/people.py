@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from scripts.tools.benchmarks.load import NOT_NOW
+from scripts.tools.cluster.cluster import ProcessCluster
 
 USERS = 100
 # Concurrent sign-ins per node. With a longer password hashing queue, all may time out on a slow machine.
@@ -17,7 +18,6 @@ AT_ONCE = 4
 ATTEMPTS = 200
 PAGE_LIMIT = 100
 RETRY_SECONDS = 0.2
-EQUAL_SECONDS = 20.0
 INSTANT_FORMAT = "%Y-%m-%dT%H:%M:%SZ"
 
 Slot = tuple[str, str, str]  # (space id, seat id, start time in UTC)
@@ -173,9 +173,15 @@ class Ledger:
         return len(self._sold)
 
 
-async def audit(addresses: list[tuple[str, int]], users: list[User], ledger: Ledger) -> list[str]:
-    """Return all differences between the nodes, and between the cluster and the ledger."""
-    return await _differences(addresses) + await read_back(addresses, users, ledger)
+async def audit(nodes: ProcessCluster, users: list[User], ledger: Ledger) -> list[str]:
+    """Return the nodes that have exited, or else all differences between the nodes and from the ledger."""
+    if exited := [f"{node.id} has exited:\n{node.tail()}" for node in nodes if not node.alive]:
+        return exited
+    try:
+        await nodes.wait_until_equal()
+    except (AssertionError, TimeoutError) as error:
+        return [str(error)]
+    return await read_back(nodes.addresses, users, ledger)
 
 
 async def read_back(addresses: list[tuple[str, int]], users: list[User], ledger: Ledger) -> list[str]:
@@ -236,24 +242,3 @@ def check(
 
 def _utc(text: str) -> str:
     return datetime.fromisoformat(text).astimezone(UTC).strftime(INSTANT_FORMAT)
-
-
-async def _differences(addresses: list[tuple[str, int]]) -> list[str]:
-    """Wait until all nodes have applied the same index. Return a violation if their digests differ or the wait times out."""
-    askers = [Requester(address) for address in addresses]
-    loop = asyncio.get_running_loop()
-    give_up_at = loop.time() + EQUAL_SECONDS
-    try:
-        while True:
-            seen = [(await api_client.request("GET", "/api/v1/cluster"))[1] for api_client in askers]
-            at = {(each["applied_index"], each["digest"]) for each in seen}
-            if len(at) == 1:
-                return []
-            if len({index for index, _ in at}) == 1:
-                return [f"the nodes differ at one index: {sorted(at)}"]
-            if loop.time() > give_up_at:
-                return [f"the nodes are not at one index after {EQUAL_SECONDS} s: {sorted(at)}"]
-            await asyncio.sleep(RETRY_SECONDS)
-    finally:
-        for requester in askers:
-            requester.close()

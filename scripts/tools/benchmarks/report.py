@@ -12,8 +12,7 @@ from msgspec import Struct
 from scripts.benchmark import GOAL_CASES
 from scripts.tools.benchmarks import paired
 from scripts.tools.benchmarks.goals.table import GOALS, case_of, shown
-from scripts.tools.benchmarks.history.figure import Figure
-from scripts.tools.benchmarks.over_http import Figures, quantile
+from scripts.tools.benchmarks.over_http import quantile
 from scripts.tools.machine_speed import python_work_ms
 
 
@@ -46,11 +45,9 @@ class Report(Struct):
 
     machine: Machine
     seconds: float
-    http: list[Figures]
     targets: list[Target]
     violations: list[str]
     series: list[paired.Series] = []
-    history: list[Figure] = []
     figures: dict[str, float] = {}  # Metric values, keyed like `GOALS`.
     not_judged: list[str] = []  # The targets that the run did not measure, and the peers that it left out.
 
@@ -92,15 +89,6 @@ def unmeasured_targets(cases: Sequence[str], measured: dict[str, float]) -> list
     ]
 
 
-def goals_of(history: list[Figure]) -> list[Target]:
-    """Evaluate the history metrics that have a goal."""
-    return [
-        Target(each.name, f"≤ {each.goal:g} {each.unit}", each.text, each.value <= each.goal)
-        for each in history
-        if each.goal is not None
-    ]
-
-
 def tables(report: Report) -> str:
     """Format the results as text tables."""
     here = report.machine
@@ -125,45 +113,13 @@ def tables(report: Report) -> str:
     ]
     if rows:
         lines += ["", *columns(("figure", "measured"), rows)]
-    if report.history:
-        lines += [
-            "",
-            *columns(("with a past", "measured"), [(each.name, each.text) for each in report.history]),
-        ]
-    if report.http:
-        rows = [
-            (
-                each.name, f"{each.requests:,}", f"{each.per_second:,.0f}", f"{each.p50_ms:.1f}", f"{each.p99_ms:.1f}",
-                f"{each.max_ms:.1f}", f"{each.cpu_s_per_1000:.3f}", _or_dash(each.constant_cpu_s_per_1000, 3),
-                _or_dash(each.ratio, 1), f"{each.own_cpu_s_per_1000:.3f}", _counts(each.statuses), _counts(each.errors) or "none",
-            )
-            for each in report.http
-        ]  # fmt: skip
-        heads = (
-            "over HTTP", "requests", "per s", "p50 ms", "p99 ms", "max ms", "CPU s/1000", "constant's", "ratio",
-            "load's own", "statuses", "errors",
-        )  # fmt: skip
-        lines += ["", *columns(heads, rows)]
-        lines += [
-            f"{each.name}: {each.failed} requests given up"
-            for each in report.http
-            if each.errors or each.failed
-        ]
     return "\n".join(lines)
-
-
-def _or_dash(value: float | None, digits: int) -> str:
-    return "-" if value is None else f"{value:.{digits}f}"
-
-
-def _counts(counts: dict[int, int] | dict[str, int]) -> str:
-    return ", ".join(f"{name} ×{number}" for name, number in counts.items())
 
 
 def columns(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> list[str]:
     """Format a table as lines. The first column and the text columns are left-aligned, the others right-aligned."""
     widths = [max(len(row[i]) for row in [heads, *rows]) for i in range(len(heads))]
-    left = {i for i, head in enumerate(heads) if i == 0 or head in ("system", "statuses", "errors")}
+    left = {i for i, head in enumerate(heads) if i == 0 or head == "system"}
 
     def line(row: tuple[str, ...]) -> str:
         words = [text.ljust(widths[i]) if i in left else text.rjust(widths[i]) for i, text in enumerate(row)]
@@ -184,12 +140,7 @@ def conclusion(report: Report, *, check: bool) -> str:
     speed = f"; {met} of {len(report.targets)} speed targets met" if report.targets else "; no speed target"
     if report.not_judged:
         speed += f"; NOT JUDGED: {', '.join(report.not_judged)}"
-    ran = (
-        len(report.http)
-        + len(report.series)
-        + bool(report.history)
-        + len(set(map(case_of, report.figures)) & set(GOAL_CASES))
-    )
+    ran = len(report.series) + len(set(map(case_of, report.figures)) & set(GOAL_CASES))
     if report.violations:
         lines.append(f"bench: VIOLATED: {len(report.violations)} violations in {ran} runs{speed}")
     elif check and not report.meets_targets:

@@ -1,4 +1,4 @@
-"""Runs real nodes for tests: `deskraft node` processes on free loopback ports, in their own directory.
+"""Runs real nodes for tests, chaos runs and benchmarks, on free loopback ports and in their own directory.
 
 Every wait polls for a condition and has a timeout; the exception contains the reason and the tail of each log. Processes are
 signalled only by pid. All of them are killed when the context exits, and by the kernel if the test process is killed.
@@ -162,6 +162,12 @@ class NodeProcess:
         return self._process.pid
 
     @property
+    def address(self) -> tuple[str, int]:
+        """Return the host and the port of the node's API."""
+        host, _, port = self.api.rpartition(":")
+        return host, int(port)
+
+    @property
     def alive(self) -> bool:
         """Return whether the process exists, even if it is paused."""
         return self._process is not None and self._process.poll() is None
@@ -287,9 +293,20 @@ class JoiningProcess(NodeProcess):
         return [*self.program, *joining, *where]
 
 
+def _stat(pid: int) -> list[str]:
+    """Return the fields of /proc/PID/stat that follow the process's name, which may contain spaces."""
+    return Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()
+
+
+def cpu_seconds(pid: int) -> float:
+    """Return a process's user and system CPU time over all threads, with a resolution of 10 ms."""
+    user_ticks, system_ticks = _stat(pid)[11:13]
+    return (int(user_ticks) + int(system_ticks)) / os.sysconf("SC_CLK_TCK")
+
+
 def _is_over(pid: int) -> bool:
     try:
-        return Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(") ")[2][0] in "ZX"
+        return _stat(pid)[0] in "ZX"
     except FileNotFoundError, ProcessLookupError:
         return True
 
@@ -307,6 +324,15 @@ class ProcessCluster:
     def urls(self) -> list[str]:
         """Return the base URLs of all members."""
         return [node.url for node in self.nodes.values()]
+
+    @property
+    def addresses(self) -> list[tuple[str, int]]:
+        """Return the API addresses of all members."""
+        return [node.address for node in self.nodes.values()]
+
+    def cpu_seconds(self) -> float:
+        """Return the total CPU time of the live nodes."""
+        return sum(cpu_seconds(node.pid) for node in self if node.alive)
 
     def __getitem__(self, node_id: str) -> NodeProcess:
         return self.nodes[node_id]

@@ -172,8 +172,7 @@ def slot(day: str, hour: int, seat: str = "A1", space: str = "hq") -> dict[str, 
 
 async def one_request(node: NodeProcess) -> Connection:
     """Open a raw TCP connection to the node's API port."""
-    host, port = node.api.rsplit(":", 1)
-    return await asyncio.open_connection(host, int(port))
+    return await asyncio.open_connection(*node.address)
 
 
 def request_bytes(

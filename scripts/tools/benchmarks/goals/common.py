@@ -9,7 +9,7 @@ from deskraft.statemachine.versions import VERSION
 from scripts.tools.benchmarks import cases, people
 from scripts.tools.benchmarks.load import Request
 from scripts.tools.benchmarks.people import USERS, Requester
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import ProcessCluster
 
 WAIT_SECONDS = 30.0
 POLL_SECONDS = 0.05
@@ -21,29 +21,15 @@ def refuse(violations: list[str]) -> None:
         raise RuntimeError("; ".join(violations[:5]))
 
 
-async def leader_of(nodes: Nodes) -> int:
-    """Wait until all nodes report the same leader and the newest rules version, and return the leader's index. Raises TimeoutError."""
-    async with asyncio.timeout(WAIT_SECONDS):
-        while True:
-            seen = set()
-            for requester in map(Requester, nodes.addresses):
-                _, status = await requester.request("GET", "/api/v1/cluster")
-                requester.close()
-                seen.add(status["leader_id"] if status["version"] == VERSION else None)
-            if len(seen) == 1 and (leader_id := seen.pop()):
-                return list(nodes.config.nodes).index(leader_id)
-            await asyncio.sleep(POLL_SECONDS)
-
-
-async def world_on(nodes: Nodes, users: int = USERS) -> cases.World:
-    """Wait for a leader, log in `users` users, and return the shared benchmark state."""
-    await leader_of(nodes)
+async def world_on(nodes: ProcessCluster, users: int = USERS) -> cases.World:
+    """Wait for the newest rules, log in `users` users, and return the shared benchmark state."""
+    await nodes.wait_for_version(VERSION)
     return cases.World(await people.sign_in(nodes.addresses, users))
 
 
-async def audit(nodes: Nodes, world: cases.World) -> None:
+async def audit(nodes: ProcessCluster, world: cases.World) -> None:
     """Raise RuntimeError unless all nodes are alive and identical, and every confirmed booking reads back unchanged."""
-    refuse(nodes.dead() or await people.audit(nodes.addresses, world.users, world.ledger))
+    refuse(await people.audit(nodes, world.users, world.ledger))
 
 
 class Answer(NamedTuple):

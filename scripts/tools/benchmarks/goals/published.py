@@ -1,7 +1,5 @@
 """The figures that the performance page shows, by table, in an operator's words. The benchmark prints all the others."""
 
-from scripts.tools.servers.proxies import FILES as PROXY_FILES
-
 TABLES = {
     "office": {
         "office.steady.p99": "At the fixed rate: p99, ms",
@@ -24,13 +22,5 @@ TABLES = {
         "crowd.answered": "Expensive reads answered under threefold overload, % of capacity",
         "flood.p99": "One caller keeps 100 expensive reads on the leader: p99, ms",
         "writes.member.p99": "With 100 seats, one member books and cancels 480 dates at a time: p99, ms",
-    },
-    "outage": {
-        "outage.restart.empty": "Processor time of a restart without bookings, s",
-        "outage.restart.full": "The same with 30,000 bookings, s",
-        **{
-            f"proxies.{name}.slowest": f"Slowest read through `{name}` while a follower hangs, s"
-            for name in PROXY_FILES
-        },
     },
 }

@@ -14,8 +14,8 @@ from scripts.tools.benchmarks import paired
 from scripts.tools.benchmarks.goals.published import TABLES
 from scripts.tools.benchmarks.goals.table import SHAPES, case_of, shown
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
-from scripts.tools.benchmarks.processes import ROOT
 from scripts.tools.benchmarks.report import Machine, Report
+from scripts.tools.cluster.cluster import ROOT
 
 DOCS = ROOT / "docs"
 RESULTS = "results/performance.json"

@@ -8,13 +8,10 @@ from statistics import median
 from typing import NamedTuple
 
 from scripts.benchmark import STORES
-from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series, cpu_ratio, ratios
-from scripts.tools.servers.proxies import FILES as PROXY_FILES
 
 P99_MS = 200  # The required response time.
 MAX_CPU_RATIO = 1.03  # Against the last release. The margin is for the noise of a paired run.
-DELAYS_MS = (40, 150)  # One-way delays between nodes.
 OFFICE_SEATS = (100, 1_000)
 # The clusters of the `scaling` case, as (voters, learners). The others are compared with the first.
 SHAPES = {"three": (3, 0), "two_learners": (3, 2), "four_learners": (3, 4), "five": (5, 0)}
@@ -69,7 +66,6 @@ def _office(prefix: str, p99_ms: float | None, growth: float | None) -> dict[str
 GOALS = {
     **_office("office", P99_MS, 1.5),
     "office.regression": REGRESSION,
-    "required.regression": REGRESSION,
     **_office("office.against", None, None),
     "office.pages.rate": Goal("1,000 open pages: their reads/s"),
     "office.pages.p99": Goal("1,000 open pages: p99 of all calls, ms", most=P99_MS),
@@ -114,20 +110,6 @@ GOALS = {
     "delivery.both.cpu": Goal("with a webhook and mail: the leader's CPU a booking, ms"),
     "delivery.burst.rate": Goal("with both falling behind: bookings/s"),
     "delivery.burst.p99": Goal("with both falling behind: p99, ms"),
-    "outage.hang.follower": Goal("slowest call while a follower hangs, s", most=1),
-    "outage.hang.leader": Goal("slowest call while the leader hangs, s", most=1.5),
-    "outage.held": Goal("reads that a returning node holds for over 1 s", most=0),
-    "outage.restart.empty": Goal("CPU of a restart without bookings, s"),
-    "outage.restart.full": Goal("CPU of a restart with 30,000 bookings, s", most=6),
-    "outage.move": Goal("a moved node without bookings, from listening to ready, s", most=4),
-    **{
-        f"proxies.{name}.slowest": Goal(f"{name}: slowest read while a follower hangs, s", most=5)
-        for name in PROXY_FILES
-    },
-    **{
-        f"proxies.{name}.held": Goal(f"{name}: reads of over 1 s meanwhile, %", most=5)
-        for name in PROXY_FILES
-    },
     "logins.seconds": Goal("500 at once: until the last answer, s"),
     "logins.failed": Goal("500 at once: people who did not get in", most=0),
     "logins.refused": Goal("right passwords refused after 25 typos, of 155", most=0),
@@ -146,15 +128,13 @@ GOALS = {
     **_http("availability", 4),
     **_http("history", 4),
     **_http("mix"),
-    "streams.reach": Goal("slowest change to the last of 10,000, s", most=1),
-    "streams.p99": Goal("p99 of bookings meanwhile, ms", most=P99_MS),
-    "streams.memory": Goal("KB a stream", most=12),
-    **{
-        f"links.{delay_ms}.{what}.{where}": Goal(f"{delay_ms} ms: {what} on {where}, round trips", most=most)
-        for delay_ms in DELAYS_MS
-        for what, most in (("read", 1.2), ("write", 1.3))
-        for where in ("leader", "follower")
-    },
+    "growth.empty.memory": Goal("memory without bookings, MB"),
+    "growth.empty.start": Goal("start of three nodes without bookings, s"),
+    "growth.live.memory": Goal("memory for each live booking, bytes", most=450),
+    "growth.live.snapshot": Goal("snapshot for each live booking, bytes"),
+    "growth.live.start": Goal("start-up time for each live booking, µs"),
+    "growth.past.disk": Goal("disk for each archived booking, with the index, bytes", most=250),
+    "growth.past.memory": Goal("memory of the archive, MB"),
 }
 
 
@@ -168,13 +148,9 @@ def shown(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
-def figures_of(http: list[Figures], series: list[Series], release: str = "") -> dict[str, float]:
-    """Extract the metrics listed in GOALS from the results of the HTTP cases and paired runs. `release` is the compared one."""
+def figures_of(series: list[Series], release: str = "") -> dict[str, float]:
+    """Extract the metrics listed in GOALS from the results of the HTTP cases. `release` is the compared one."""
     found: dict[str, float | None] = {}
-    for case in http:
-        found[f"{case.name}.rate"] = case.per_second
-        found[f"{case.name}.p99"] = case.p99_ms
-        found[f"{case.name}.cpu"] = case.ratio
     for ours in (each for each in series if each.system == OURS):
         beside = {each.system: each for each in series if each.case == ours.case}
         found[f"{ours.case}.rate"] = median(ours.per_second)

@@ -1,22 +1,18 @@
 """Generates the users and bookings of a coworking chain with 2,000 desks.
 
 Seats and users are chosen at random, which is the worst case for compression and for the index. Bookings have no notes or check-ins.
-
-Run as a script, it adds bookings to the state of stopped nodes. It imports no archive code, so it also runs against an earlier commit.
 """
 
 import random
 import shutil
-import sys
 import time
 import uuid
 from collections.abc import Callable, Iterator
 from itertools import count, islice
-from pathlib import Path
 
 from msgspec.structs import replace
 
-from deskraft.node.config.cluster_file import Config, load_config
+from deskraft.node.config.cluster_file import Config
 from deskraft.statemachine.booking.bookings.model import Booking, BookingStatus
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.state import State
@@ -31,8 +27,6 @@ DAY_MS = CELLS_PER_DAY * CELL_MS
 PEOPLE = [str(uuid.uuid5(uuid.NAMESPACE_OID, str(number))) for number in range(5_000)]
 STATUSES: list[BookingStatus] = ["cancelled", "cancelled", "released"]
 STATUSES += ["confirmed"] * 17
-NEWCOMERS = [str(uuid.uuid5(uuid.NAMESPACE_URL, str(number))) for number in range(15)]
-PAGE = 50  # Bookings per history page. Each user in NEWCOMERS gets exactly one page.
 AHEAD_ENTRIES = 1_000
 
 
@@ -79,17 +73,15 @@ def populate(state: State, live: int) -> None:
     records are added.
     """
     admin = state.accounts.users[state.accounts.users_by_login["admin"]]
-    for kind, ids in (("old", PEOPLE), ("new", NEWCOMERS)):
-        for number, user_id in enumerate(ids):
-            login = f"{kind}-{number}"
-            state.accounts.put_user(replace(admin, id=user_id, login=login, login_key=login, role="user"))
-    owners = iter(NEWCOMERS * PAGE)
+    for number, user_id in enumerate(PEOPLE):
+        login = f"member-{number}"
+        state.accounts.put_user(replace(admin, id=user_id, login=login, login_key=login, role="user"))
     for each in islice((each for each in _from_day(today() + 1) if each.status == "confirmed"), live):
         days = state.occupancy.seat(each.space_id, each.seat_id)
         assert days is not None
         assert state.occupancy.claim(days, each.start_cell, each.end_cell)
         made_ms = state.now_ms - each.created_at_ms % DAY_MS
-        state.bookings.add(replace(each, user_id=next(owners, each.user_id), created_at_ms=made_ms))
+        state.bookings.add(replace(each, created_at_ms=made_ms))
 
 
 def age(config: Config, change: Callable[[State], None]) -> None:
@@ -102,7 +94,3 @@ def age(config: Config, change: Callable[[State], None]) -> None:
             max(generated_state.directory_of(config, first).glob("snapshot-*")),
             generated_state.directory_of(config, node_id),
         )
-
-
-if __name__ == "__main__":
-    age(load_config(Path(sys.argv[1])), lambda state: populate(state, int(sys.argv[2])))

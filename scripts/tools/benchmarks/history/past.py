@@ -39,10 +39,7 @@ class Past(Struct):
 
 
 def written(folder: Path, number: int) -> Past:
-    """Return the archive in `folder`, first generating it with `number` bookings if it does not exist."""
-    path = folder / "past.msgpack"
-    if path.exists():
-        return msgpack.decode(path.read_bytes(), type=Past)
+    """Generate an archive of `number` bookings in `folder`."""
     past = Past(0, today() - 8, [random.randbytes(32)], {})
     source, encode = bookings(number, past.end_day), msgpack.Encoder().encode
     with closing(RealDisk(folder)) as disk:
@@ -57,7 +54,6 @@ def written(folder: Path, number: int) -> Past:
                 rows.append(Row(encode(facts), owner, encode(personal)))
             past.hashes.append(chained(past.hashes[-1], rows))
             segments.write(disk, segment, segments.pack(past.view(), segment, rows))
-    path.write_bytes(msgpack.encode(past))
     return past
 
 

@@ -11,7 +11,7 @@ from scripts.tools.benchmarks import cases
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.office.workload import Administrator, space
 from scripts.tools.benchmarks.people import Requester, compose
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import running_cluster
 
 SEATS = 200  # The space's calendar feed, which the crowd reads, then has about 1,000 bookings.
 # Calendar programs have no token, so each loopback address is one caller.
@@ -59,13 +59,13 @@ async def overload(
 
 async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     """Run the crowd benchmark. The node's capacity is measured before and after the overload."""
-    with Nodes(folder, [space(SEATS), *cases.HALL_SPACES]) as nodes:
+    async with running_cluster(folder, spaces=[space(SEATS), *cases.HALL_SPACES]) as nodes:
         world = await common.world_on(nodes, BOOKERS)
         admin = Administrator(nodes)
         await admin.furnish(world, SEATS)
         feed = await admin.request("POST", "/api/v1/me/calendars", {"space_id": space(SEATS)["id"]})
         request = compose("GET", feed["path"], b"", b"")
-        address = nodes.addresses[await common.leader_of(nodes)]
+        address = (await nodes.wait_for_leader()).address
         term = await admin.term()
         before = await _capacity(address, request, chosen.seconds / 3)
         seconds = WARM_UP_SECONDS + chosen.seconds

@@ -10,7 +10,6 @@ from argparse import Namespace
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
-from typing import Any
 
 from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, over_http, people
@@ -19,7 +18,7 @@ from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.office.receivers import Receivers
 from scripts.tools.benchmarks.office.workload import Administrator
 from scripts.tools.benchmarks.people import USERS, Requester, SetupFailedError, User
-from scripts.tools.benchmarks.processes import Nodes, cpu_seconds
+from scripts.tools.cluster.cluster import ProcessCluster, cpu_seconds, running_cluster
 
 MAX_UNDELIVERED = 100  # At the sustained rate, users wait while this many bookings have undelivered events.
 BOOKERS = 20  # Enough users to keep the deliveries busy.
@@ -34,7 +33,7 @@ async def _until(condition: Callable[[], bool], what: str) -> None:
         await asyncio.sleep(common.POLL_SECONDS)
 
 
-async def _turn_mail_on(nodes: Nodes, number: int, user: User, receivers: Receivers) -> None:
+async def _turn_mail_on(nodes: ProcessCluster, number: int, user: User, receivers: Receivers) -> None:
     address = f"{user.login}@example.org"
     # The codes for one network are limited, so each user connects from a loopback address of their own.
     with closing(Requester(nodes.addresses[0], f"127.0.{number + 1}.1")) as requester:
@@ -49,13 +48,13 @@ async def _turn_mail_on(nodes: Nodes, number: int, user: User, receivers: Receiv
 
 
 async def _sustained(
-    nodes: Nodes, world: cases.World, inboxes: list[set[bytes]], seconds: float, prefix: str
+    nodes: ProcessCluster, world: cases.World, inboxes: list[set[bytes]], seconds: float, prefix: str
 ) -> dict[str, float]:
     """Book as fast as all `inboxes` receive the events. Raises RuntimeError unless every booking reaches each of them."""
     for inbox in inboxes:
         inbox.clear()
     script = cases.Book(world)
-    leader_pid = nodes.pids()[await common.leader_of(nodes)]
+    leader_pid = (await nodes.wait_for_leader()).pid
     booked_before = world.ledger.total()
     cpu_before = cpu_seconds(leader_pid)
     began = time.monotonic()
@@ -81,7 +80,7 @@ async def _sustained(
     }
 
 
-async def _measure(nodes: Nodes, receivers: Receivers, url: str, seconds: float) -> dict[str, float]:
+async def _measure(nodes: ProcessCluster, receivers: Receivers, url: str, seconds: float) -> dict[str, float]:
     world = await common.world_on(nodes)
     webhook = {"url": url, "types": ["deskraft.booking"]}
     await Administrator(nodes).request("POST", "/api/v1/admin/webhooks", webhook)
@@ -96,8 +95,8 @@ async def _measure(nodes: Nodes, receivers: Receivers, url: str, seconds: float)
     )
     log_progress("booking faster than the deliveries")
     load = Load(nodes.addresses, USERS, cases.Book(world))
-    burst = over_http.figures_of("delivery", *await over_http.loaded(nodes, load, seconds))
-    common.refuse(burst.violations + nodes.dead())
+    burst = over_http.figures_of(*await over_http.loaded(nodes, load, seconds))
+    common.refuse(burst.violations)
     # The log keeps growing with the deliveries' progress, so the nodes' digests cannot be compared at one index.
     common.refuse(await people.read_back(nodes.addresses, world.users, world.ledger))
     return figures | {"delivery.burst.rate": burst.per_second, "delivery.burst.p99": burst.p99_ms}
@@ -111,14 +110,10 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     http_address = "{}:{}".format(*http.sockets[0].getsockname())
     smtp_host, smtp_port = smtp.sockets[0].getsockname()
 
-    def add_sinks(document: dict[str, Any]) -> None:
-        document["outbox"] = {"webhook_allow": [http_address]}
-        document["smtp"] = {
-            "host": smtp_host,
-            "port": smtp_port,
-            "security": "none",
-            "from": "desks@example.org",
-        }
-
-    with closing(http), closing(smtp), Nodes(folder, cases.HALL_SPACES, edit=add_sinks) as nodes:
-        return await _measure(nodes, receivers, f"http://{http_address}/", chosen.seconds)
+    sinks = {
+        "outbox": {"webhook_allow": [http_address]},
+        "smtp": {"host": smtp_host, "port": smtp_port, "security": "none", "from": "desks@example.org"},
+    }
+    with closing(http), closing(smtp):
+        async with running_cluster(folder, spaces=cases.HALL_SPACES, extra=sinks) as nodes:
+            return await _measure(nodes, receivers, f"http://{http_address}/", chosen.seconds)

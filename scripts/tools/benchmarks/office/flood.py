@@ -13,7 +13,7 @@ from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.office.workload import DAYS, STEADY_PER_SECOND, Administrator, Office, space
 from scripts.tools.benchmarks.people import USERS, Requester, compose
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import running_cluster
 
 SEATS = 1_000
 SPACE_ID = space(SEATS)["id"]
@@ -67,13 +67,13 @@ async def probe(address: tuple[str, int], pid: int, gaps_ms: list[float]) -> Non
 
 async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     """Run the flood benchmark. The flooding caller is an administrator, who may use every route."""
-    with Nodes(folder, [space(SEATS)]) as nodes:
+    async with running_cluster(folder, spaces=[space(SEATS)]) as nodes:
         world, admin = await common.world_on(nodes), Administrator(nodes)
         await admin.furnish(world, SEATS)
-        leader, term = await common.leader_of(nodes), await admin.term()
-        address, script, paths = nodes.addresses[leader], Office(world, SEATS), _paths(world)
+        leader, term = await nodes.wait_for_leader(), await admin.term()
+        address, script, paths = leader.address, Office(world, SEATS), _paths(world)
         statuses, gaps_ms = Counter[int](), list[float]()
-        tasks = [asyncio.create_task(probe(address, nodes.pids()[leader], gaps_ms))]
+        tasks = [asyncio.create_task(probe(address, leader.pid, gaps_ms))]
         tasks += [
             asyncio.create_task(_flood(address, admin.header, paths, statuses)) for _ in range(PARALLEL)
         ]

@@ -16,7 +16,6 @@ from functools import lru_cache
 from itertools import count
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import Any
 
 import uvloop
 
@@ -32,7 +31,13 @@ from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.office.workload import STEADY_PER_SECOND, Administrator, Office, space
 from scripts.tools.benchmarks.people import USERS, SetupFailedError
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import (
+    ADMIN_LOGIN,
+    ADMIN_PASSWORD,
+    CLUSTER,
+    ProcessCluster,
+    running_cluster,
+)
 from scripts.tools.cluster.listeners import Listener, allow_descriptors, open_streams
 
 SEATS = 1_000
@@ -60,7 +65,7 @@ class LagListener(Listener):
     """A stream listener that measures the longest time from an event's log entry to its arrival.
 
     It accepts gzip, as a browser does. Only one listener in DECODED_EVERY decompresses its stream, and parses the first event of
-    each chunk, which is the oldest. Decoding all would take half a core from the nodes, and the `streams` benchmark checks them.
+    each chunk, which is the oldest. Decoding all would take half a core from the nodes.
     """
 
     lag_seconds = 0.0
@@ -150,19 +155,16 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     if not allow_descriptors(OPEN_FILES):
         raise SetupFailedError(f"the case heavy needs `ulimit -n {OPEN_FILES}`")
     ca_file = folder / "certs" / "ca.pem"
-
-    def edit(document: dict[str, Any]) -> None:
-        authority = Authority.create(ca_file.parent, document["cluster"])
-        for node_id in document["nodes"]:
-            authority.issue(node_id, ["127.0.0.1"], 1)
-        document.update(tls=TLS, limits={"streams_per_user": STREAMS // USERS})
-
-    with Nodes(folder, [space(SEATS)], edit=edit) as nodes:
-        Keyring.add_backup_key(nodes.config.secret_file, RecoveryKey.generate().backup_key)
+    authority = Authority.create(ca_file.parent, CLUSTER)
+    for node_id in ("n1", "n2", "n3"):
+        authority.issue(node_id, ["127.0.0.1"], 1)
+    extra = {"tls": TLS, "limits": {"streams_per_user": STREAMS // USERS}}
+    async with running_cluster(folder, spaces=[space(SEATS)], extra=extra) as nodes:
+        Keyring.add_backup_key(folder / "secret", RecoveryKey.generate().backup_key)
         world, admin = await common.world_on(nodes), Administrator(nodes)
         await admin.furnish(world, SEATS)
-        async with Client([f"http://{host}:{port}" for host, port in nodes.addresses]) as client:
-            await client.login("admin", nodes.admin_password)
+        async with Client(nodes.urls) as client:
+            await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             log_progress(f"importing {PAST_DAYS * PAST_PEOPLE:,} past bookings")
             await client.import_table("bookings", _past(world), history=True)
             await _enter_past(nodes, world)
@@ -203,7 +205,9 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     return {f"heavy.{key}": value for key, value in figures.items()}
 
 
-async def _cores_at_fixed_rate(nodes: Nodes, script: Office, tls: ssl.SSLContext, seconds: float) -> float:
+async def _cores_at_fixed_rate(
+    nodes: ProcessCluster, script: Office, tls: ssl.SSLContext, seconds: float
+) -> float:
     """Return the cores that all nodes together need for the fixed rate, from their CPU time for each answered request."""
     script.may_fail = True
     load = Load(nodes.addresses, USERS, script, tls, STEADY_PER_SECOND)
@@ -220,7 +224,7 @@ async def _longest_lag(pipe: Connection) -> float:
     return float(lag_seconds)
 
 
-async def _enter_past(nodes: Nodes, world: cases.World) -> None:
+async def _enter_past(nodes: ProcessCluster, world: cases.World) -> None:
     """Verify that the past bookings were imported, and add them to the ledger so that the audit accepts them."""
     requester = people.Requester(nodes.addresses[0])
     for user in world.users[:PAST_PEOPLE]:

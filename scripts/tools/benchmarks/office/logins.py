@@ -14,7 +14,7 @@ from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.people import Requester, SetupFailedError, compose, credentials
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
 from scripts.tools.cluster.listeners import allow_descriptors
 
 PEOPLE = 500
@@ -25,9 +25,9 @@ RIGHT_PASSWORDS = 155
 AT_ONCE = 5  # Concurrent log-ins after the typos: too few to overload the node.
 
 
-async def _gets_in(nodes: Nodes, number: int) -> bool:
+async def _gets_in(nodes: ProcessCluster, number: int) -> bool:
     """Log in with the Python client, which retries while the cluster is busy."""
-    urls = [f"http://{host}:{port}" for host, port in nodes.addresses]
+    urls = nodes.urls
     first = number % len(urls)
     user = credentials(number)
     async with Client(urls[first:] + urls[:first], deadline_seconds=PATIENCE_SECONDS) as client:
@@ -60,7 +60,7 @@ async def run(folder: Path, _: Namespace) -> dict[str, float]:
     """Run both kinds of log-ins on one cluster."""
     if not allow_descriptors(OPEN_FILES):
         raise SetupFailedError(f"the case logins needs `ulimit -n {OPEN_FILES}`")
-    with Nodes(folder, cases.SPACES) as nodes:
+    async with running_cluster(folder, spaces=cases.SPACES) as nodes:
         log_progress(f"registering {PEOPLE} users (two argon2 hashes each)")
         world = await common.world_on(nodes, PEOPLE)
         log_progress("logging in")

@@ -16,7 +16,7 @@ from scripts.tools.benchmarks.office.flood import loop_cpu_ms, probe
 from scripts.tools.benchmarks.office.workload import SLOTS, Administrator, space, start_of
 from scripts.tools.benchmarks.over_http import quantile
 from scripts.tools.benchmarks.people import Requester, SetupFailedError, compose
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster
 
 DESKS = 200
 SPACE = space(DESKS)
@@ -33,11 +33,11 @@ BOOKINGS, BOOKINGS_PER_SECOND = 300, 50
 class _Office:
     """The benchmark's cluster, with the steps that fill and measure it. Reads go to the leader."""
 
-    def __init__(self, nodes: Nodes, world: cases.World, leader: int) -> None:
+    def __init__(self, nodes: ProcessCluster, world: cases.World, leader: NodeProcess) -> None:
         self._world = world
         self._admin = Administrator(nodes)
-        self._address = nodes.addresses[leader]
-        self._pid = nodes.pids()[leader]
+        self._address = leader.address
+        self._pid = leader.pid
         self._events = 0
 
     async def book_series(self, seat_id: str, day: int, slot: int, days: int, user: int) -> str:
@@ -130,8 +130,8 @@ class _Office:
 async def run(folder: Path) -> dict[str, float]:
     """Measure the bell in a usual office and after ten times the events, and then the feed."""
     log_progress("case office, the bell and a calendar feed")
-    with Nodes(folder, [SPACE, OTHER_SPACE]) as nodes:
-        office = _Office(nodes, await common.world_on(nodes, MEMBERS), await common.leader_of(nodes))
+    async with running_cluster(folder, spaces=[SPACE, OTHER_SPACE]) as nodes:
+        office = _Office(nodes, await common.world_on(nodes, MEMBERS), await nodes.wait_for_leader())
         await office.book_series(SPACE["seats"][0], 0, 0, OWN_BOOKINGS, user=0)
         await office.cause_events(USUAL_EVENTS)
         usual_ms = await office.bell_ms()

@@ -20,7 +20,7 @@ from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.office.workload import DAYS, Administrator, Office, space
 from scripts.tools.benchmarks.over_http import quantile
 from scripts.tools.benchmarks.people import USERS, Requester, SetupFailedError, compose
-from scripts.tools.benchmarks.processes import ROOT, Nodes
+from scripts.tools.cluster.cluster import ROOT, ProcessCluster
 from scripts.tools.cluster.listeners import Listener, allow_descriptors, open_streams
 
 PAGES = 1_000
@@ -109,7 +109,7 @@ def _reads(delays: Delays, date: str, seconds: float) -> list[tuple[float, str]]
     return [read for read in reads if 0 <= read[0] < seconds]
 
 
-async def _prepare(nodes: Nodes, world: cases.World, admin: Administrator) -> None:
+async def _prepare(nodes: ProcessCluster, world: cases.World, admin: Administrator) -> None:
     """Put the users into teams, and let everybody show where they sit."""
     requester = Requester(nodes.addresses[0])
     user_ids = []
@@ -127,7 +127,9 @@ async def _prepare(nodes: Nodes, world: cases.World, admin: Administrator) -> No
         await admin.request("POST", f"/api/v1/admin/groups/team{first}/members", members)
 
 
-async def run(nodes: Nodes, script: Office, admin: Administrator, seconds: float) -> dict[str, float]:
+async def run(
+    nodes: ProcessCluster, script: Office, admin: Administrator, seconds: float
+) -> dict[str, float]:
     """Run one round with open pages. Every request is timed from when it was due."""
     if not allow_descriptors(OPEN_FILES):
         raise SetupFailedError(f"the open pages need `ulimit -n {OPEN_FILES}`")

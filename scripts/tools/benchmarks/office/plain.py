@@ -7,7 +7,7 @@ A last round on this tree adds open pages (`pages.py`). Then `long_reads.py` mea
 import tempfile
 from argparse import Namespace
 from collections import defaultdict
-from contextlib import ExitStack
+from contextlib import AsyncExitStack
 from pathlib import Path
 from statistics import median
 
@@ -40,21 +40,21 @@ async def steady_round(system: paired.System, script: Office, seconds: float) ->
     """Run one round at the fixed rate, and return the median and p99 of all calls. Raises RuntimeError on a violation."""
     load = Load(system.servers.addresses, USERS, script, per_second=STEADY_PER_SECOND)
     measured = await over_http.loaded_until_rest(system.servers, load, system.world, seconds)
-    figures = over_http.figures_of("office", *measured)
+    figures = over_http.figures_of(*measured)
     common.refuse([f"{system.name}: {text}" for text in figures.violations])
     return {"p50": figures.p50_ms, "p99": figures.p99_ms}
 
 
 async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     """Run each size on each system for `--seconds` in total. Return the medians for this tree and for the compared release."""
-    with ExitStack() as stack:
+    async with AsyncExitStack() as stack:
         turns: list[tuple[paired.System, int, Office, list[Round]]] = []
         steady: dict[str, list[Round]] = {}
         clusters = []
         for name in paired.names_of_nodes(chosen):
             log_progress(f"starting {name}")
             own_folder = Path(tempfile.mkdtemp(dir=folder))
-            nodes = stack.enter_context(
+            nodes = await stack.enter_async_context(
                 paired.nodes_of(name, own_folder, [*map(space, OFFICE_SEATS)], chosen)
             )
             world, admin = cases.World(await people.sign_in(nodes.addresses)), Administrator(nodes)

@@ -14,7 +14,7 @@ from scripts.tools.benchmarks import cases
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.office.workload import BOOKED_SLOTS, POLICY, Administrator, space, start_of
 from scripts.tools.benchmarks.people import Requester, SetupFailedError, compose
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import running_cluster
 from scripts.tools.cluster.listeners import allow_descriptors
 
 PEOPLE = 1_000
@@ -31,7 +31,7 @@ async def run(folder: Path, _: Namespace) -> dict[str, float]:
         raise SetupFailedError(f"the case rush needs `ulimit -n {OPEN_FILES}`")
     office = space(1_000)
     desks, path = office["seats"][:DESKS], f"/api/v1/admin/spaces/{office['id']}"
-    with Nodes(folder, [office]) as nodes:
+    async with running_cluster(folder, spaces=[office]) as nodes:
         log_progress(f"registering and logging in {PEOPLE:,} users (two argon2 hashes each)")
         world, admin = await common.world_on(nodes, PEOPLE), Administrator(nodes)
         await admin.request("POST", "/api/v1/admin/groups", {"id": "team", "name": "Team"})

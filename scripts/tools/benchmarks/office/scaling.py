@@ -5,17 +5,24 @@ machine can emulate seven.
 import os
 import tempfile
 from argparse import Namespace
-from contextlib import ExitStack
+from contextlib import AsyncExitStack
 from itertools import product
 from pathlib import Path
 from statistics import median
 
+from deskraft.client._async_client import Client
 from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, over_http, paired
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.goals.table import SHAPES
 from scripts.tools.benchmarks.load import Load
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import (
+    ADMIN_LOGIN,
+    ADMIN_PASSWORD,
+    JoiningProcess,
+    ProcessCluster,
+    running_cluster,
+)
 
 CGROUPS = Path("/sys/fs/cgroup")
 MEMBERSHIPS = Path("/proc/self/cgroup")
@@ -26,7 +33,7 @@ QUOTA_US, PERIOD_US = 2_000, 10_000
 PEOPLE = (100, 300)
 
 
-def limited_group(stack: ExitStack, name: str) -> Path:
+def limited_group(stack: AsyncExitStack, name: str) -> Path:
     """Create a child of this process's cgroup with the CPU quota. It is removed when `stack` closes. Raises OSError."""
     own = dict(line.split(":", 2)[1:] for line in MEMBERSHIPS.read_text().splitlines())
     version_1 = next((path for controllers, path in own.items() if "cpu" in controllers.split(",")), None)
@@ -47,7 +54,7 @@ def limited_group(stack: ExitStack, name: str) -> Path:
 
 async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     """Run the scaling benchmark. Return no metrics if a CPU quota cannot be set."""
-    with ExitStack() as stack:
+    async with AsyncExitStack() as stack:
         try:
             groups = [
                 limited_group(stack, f"deskraft-bench-{os.getpid()}-{number}")
@@ -59,15 +66,14 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         systems, pids = [], []
         for shape, (voters, learners) in SHAPES.items():
             log_progress(f"starting {voters} voters and {learners} learners")
-            nodes = stack.enter_context(
-                Nodes(Path(tempfile.mkdtemp(dir=folder)), cases.SPACES, voters=voters)
-            )
+            own_folder = Path(tempfile.mkdtemp(dir=folder))
+            nodes = await stack.enter_async_context(running_cluster(own_folder, voters, spaces=cases.SPACES))
             world = await common.world_on(nodes)
             await over_http.prepare(nodes.addresses, world)
             for _ in range(learners):
-                await over_http.until_ready(await nodes.add_learner())
+                await _add_learner(nodes)
             systems.append(paired.System(shape, nodes, world))
-            pids += nodes.pids()
+            pids += [node.pid for node in nodes]
         for group, pid in zip(groups, pids, strict=True):
             (group / "cgroup.procs").write_text(str(pid))
         rates = {(people, system.name): list[float]() for people in PEOPLE for system in systems}
@@ -89,6 +95,16 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         }
         figures |= {f"scaling.{shape}.{key}": value for key, value in summary.items()}
     return figures
+
+
+async def _add_learner(nodes: ProcessCluster) -> None:
+    learner = JoiningProcess(f"n{len(nodes.nodes) + 1}", nodes)
+    async with Client(nodes.urls) as admin:
+        await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        await admin.add_member(learner.id, learner.raft, learner.api)
+    nodes.include(learner)
+    learner.start("--learner")
+    await nodes.wait_until_ready([learner])
 
 
 async def _rate(system: paired.System, people: int, seconds: float) -> float:

@@ -18,7 +18,7 @@ from scripts.tools.benchmarks.goals.table import OFFICE_CALLS
 from scripts.tools.benchmarks.load import Request
 from scripts.tools.benchmarks.over_http import quantile
 from scripts.tools.benchmarks.people import INSTANT_FORMAT, Requester, SetupFailedError, compose
-from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 
 DAYS = 5
 SLOT = timedelta(minutes=30)
@@ -47,13 +47,13 @@ def start_of(world: cases.World, day: int, slot: int) -> str:
 class Administrator:
     """An administrator's API client for benchmark setup. Its methods raise SetupFailedError."""
 
-    def __init__(self, nodes: Nodes) -> None:
+    def __init__(self, nodes: ProcessCluster) -> None:
         self._nodes = nodes
         self.header = b""  # The Authorization header, from the first request on.
 
     async def log_in(self) -> None:
         """Get a new access token."""
-        login = {"login": "admin", "password": self._nodes.admin_password}
+        login = {"login": ADMIN_LOGIN, "password": ADMIN_PASSWORD}
         with closing(Requester(self._nodes.addresses[0])) as requester:
             _, tokens = await requester.request("POST", "/api/v1/auth/login", login)
         self.header = f"Authorization: Bearer {tokens['access_token']}\r\n".encode()

@@ -13,8 +13,8 @@ from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.office.workload import STEADY_PER_SECOND, Administrator, Office, space
 from scripts.tools.benchmarks.people import USERS, SetupFailedError
-from scripts.tools.benchmarks.processes import Nodes
 from scripts.tools.cluster import heavy_writes
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
 
 SEATS = 100
 WARM_UP_SECONDS = 1.0
@@ -22,7 +22,7 @@ WARM_UP_SECONDS = 1.0
 
 async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     """Run the benchmark, for `--seconds` with each of the two writers."""
-    with Nodes(folder, [space(SEATS)]) as nodes:
+    async with running_cluster(folder, spaces=[space(SEATS)]) as nodes:
         world = await common.world_on(nodes)
         await Administrator(nodes).furnish(world, SEATS)
         try:
@@ -33,14 +33,14 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     return figures
 
 
-async def _measure(nodes: Nodes, world: cases.World, seconds: float) -> dict[str, float]:
-    urls = [f"http://{host}:{port}" for host, port in nodes.addresses]
+async def _measure(nodes: ProcessCluster, world: cases.World, seconds: float) -> dict[str, float]:
+    urls = nodes.urls
     rng = random.Random(cases.SEED)
     script = Office(world, SEATS)
     script.may_fail = True  # A refused request is retried, so it shows in the latency.
     figures: dict[str, float] = {}
     async with Client(urls) as admin:
-        await admin.login("admin", nodes.admin_password)
+        await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
         await heavy_writes.make_space(admin)
         for role in ("member", "administrator"):
             writer = heavy_writes.HeavyWriter(urls, rng)

@@ -15,7 +15,8 @@ from pathlib import Path
 from scripts.benchmark import postgres_programs, rqlite_program
 from scripts.tools.benchmarks.peers.stores import SCHEMA, SQLITE_SCHEMA
 from scripts.tools.benchmarks.people import SetupFailedError
-from scripts.tools.benchmarks.processes import Servers, cpu_seconds
+from scripts.tools.benchmarks.processes import Servers
+from scripts.tools.cluster.cluster import cpu_seconds
 from scripts.tools.ports import free_ports
 
 START_SECONDS = 60.0
