@@ -5,13 +5,17 @@ import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestClient, TestServer
 
 from scripts.benchmark import CASES, MIN_BOOKINGS, PEERS, list_of, parse
 from scripts.tools.benchmarks import cases, over_http, paired, people
 from scripts.tools.benchmarks.load import Load, Request
 from scripts.tools.benchmarks.office.workload import Office
+from scripts.tools.benchmarks.peers import server, tokens
 from scripts.tools.benchmarks.people import Ledger, Slot, User
 
 # The load generator tests are sensitive to CPU contention, like the tests that start nodes.
@@ -139,6 +143,24 @@ def test_benchmark_consistency_checks_detect_lost_changed_or_duplicate_bookings(
     assert "never confirmed" in check(ledger, 0, {"a": _item("a"), "c": _item("c")}, {})[0]
     ledger.cancelled.add("a")
     assert check(ledger, 0, {"a": _item("a", status="cancelled")}, {}) == []
+
+
+@pytest.mark.parametrize("route", server.routes, ids=lambda route: f"{route.method} {route.path}")
+async def test_peer_serves_a_call_only_with_a_signed_token(route: web.RouteDef) -> None:
+    app = web.Application()
+    app[server.STORE] = AsyncMock(
+        **{f"{call}.return_value": [] for call in ("book", "cancel", "day", "history")}
+    )
+    app.add_routes([route])
+    first, second, *_ = (user.header.split()[-1].decode() for user in tokens.signed_in_users())
+    forged = f"{first.rpartition('.')[0]}.{second.rpartition('.')[2]}"
+    path = f"{route.path.format(id='hq')}?date=2030-01-02"
+    body = dict(zip(("space_id", "seat_id", "starts_at"), SLOT, strict=True))
+    async with TestClient(TestServer(app)) as client:
+        for token, statuses in ((first, {200, 201}), (forged, {401}), ("u1", {401})):
+            headers = {"Authorization": f"Bearer {token}", "Idempotency-Key": "key"}
+            response = await client.request(route.method, path, json=body, headers=headers)
+            assert response.status in statuses
 
 
 def test_quantile_handles_zero_one_and_many_samples() -> None:

@@ -100,11 +100,6 @@ def credentials(number: int) -> dict[str, str]:
     return {"login": f"bench-{number:03}", "password": f"a long pass phrase {number:03}"}
 
 
-def unchecked_users() -> list[User]:
-    """Return users for the comparison systems, which accept the user's name as the bearer token."""
-    return [User(f"u{number}", "", b"Authorization: Bearer u%d\r\n" % number) for number in range(USERS)]
-
-
 async def sign_in(addresses: list[tuple[str, int]], count: int = USERS) -> list[User]:
     """Register and log in `count` users. Each needs two argon2 hashes, which makes this the slow part of setup."""
     slots = [asyncio.Semaphore(AT_ONCE) for _ in addresses]

@@ -1,7 +1,8 @@
 """HTTP server that implements the benchmarked calls on a comparison store: `python -m … postgres|etcd|rqlite PORT`.
 
-It does less work than a node: the bearer token is the unverified user name, there are no opening hours, limits or events, and
-responses have fewer fields. It has no cache, because a cache would need invalidation across the three servers.
+It verifies each call's token as a node does. Otherwise it does less work: there are no sessions, opening
+hours, limits or events, and responses have fewer fields.
+It caches no response, because a cache would need invalidation across the three servers.
 """
 
 import sys
@@ -11,9 +12,11 @@ import uvloop
 from aiohttp import ClientError, web
 from aiohttp.typedefs import Handler
 
+from deskraft.api.core.problems import ApiError
 from scripts.tools.benchmarks.baseline_server import serve
 from scripts.tools.benchmarks.cases import HQ_HOURS, HQ_SEATS
 from scripts.tools.benchmarks.peers.stores import Booking, Etcd, Rqlite, Sql, Store, new_id, postgres
+from scripts.tools.benchmarks.peers.tokens import user_id_of
 
 PAGE_ITEMS = 50
 SEATS = [f"S{number:02}" for number in range(1, HQ_SEATS + 1)]
@@ -26,7 +29,10 @@ def _json(body: object, status: int = 200) -> web.Response:
 
 
 def _user(request: web.Request) -> str:
-    return request.headers["Authorization"].removeprefix("Bearer ")
+    try:
+        return user_id_of(request.headers.get("Authorization", ""))
+    except ApiError:
+        raise web.HTTPUnauthorized from None
 
 
 @routes.post("/api/v1/bookings")
