@@ -9,7 +9,6 @@ def _result(members: int, median_ms: float) -> dict[str, Any]:
     seen = {"count": 50, "median_ms": median_ms, "p90_ms": 150.2, "p99_ms": 170.0, "max_ms": 180.4}
     row = {
         "seen": {"first write": seen},
-        "rates_per_second": {},
         "library_failed": 0,
         "library_calls": 1200,
         "met": True,

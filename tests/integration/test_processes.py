@@ -13,12 +13,12 @@ import pytest_asyncio
 
 from deskraft.client._async_client import Client
 from deskraft.client.errors import Refused, Unauthenticated
-from deskraft.client.models import Booking
-from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
+from scripts.tools.chaos.library_load import LibraryLoad, library_load
+from scripts.tools.chaos.workload import SPACE_RULES
+from scripts.tools.cluster.cluster import SPACES, ProcessCluster, running_cluster
 
 PASSWORD = "a long pass phrase"
 SOME_BOOKINGS = 20
-PROGRESS_SECONDS = 20.0
 # The nodes use the real clock, so the date must be in the future.
 TOMORROW = (datetime.now(UTC) + timedelta(days=1)).date().isoformat()
 
@@ -26,89 +26,45 @@ TOMORROW = (datetime.now(UTC) + timedelta(days=1)).date().isoformat()
 @pytest_asyncio.fixture
 async def cluster(tmp_path: Path) -> AsyncIterator[ProcessCluster]:
     """Yield a ready three-node cluster."""
-    async with running_cluster(tmp_path) as running:
+    async with running_cluster(tmp_path, spaces=[*SPACES, SPACE_RULES]) as running:
         yield running
 
 
-class Booker:
-    """A load generator that books consecutive slots until stopped. Any error from the client library fails the test."""
-
-    def __init__(self, client: Client) -> None:
-        self._client = client
-        self._stop = False
-        self.done: list[Booking] = []
-
-    async def work(self, seat: str) -> None:
-        """Book consecutive slots of `seat` until `stop` is called."""
-        for month in range(2, 13):
-            for day in range(1, 29):
-                for hour in range(8, 22):
-                    if self._stop:
-                        return
-                    date = f"2038-{month:02}-{day:02}"
-                    booked = await self._client.book_local(seat, date, f"{hour:02}:00", space="hq")
-                    self.done.append(booked)
-
-    async def goes_on(self, cluster: ProcessCluster) -> None:
-        """Wait until `SOME_BOOKINGS` more bookings have been confirmed."""
-        wanted = len(self.done) + SOME_BOOKINGS
-
-        async def reached() -> bool:
-            return len(self.done) >= wanted
-
-        await cluster.wait_until(reached, PROGRESS_SECONDS, "nobody can book any more")
-
-    def stop(self) -> None:
-        """Make the workers stop after their current request."""
-        self._stop = True
-
-
-async def _under_load(cluster: ProcessCluster, trouble: Callable[[Booker], Awaitable[None]]) -> None:
-    """Run `trouble` while four workers book, then check that the stored bookings are exactly the confirmed ones."""
-    async with Client(cluster.urls) as client:
-        await client.register("ada", PASSWORD)
-        await client.login("ada", PASSWORD)
-        booker = Booker(client)
-        async with asyncio.TaskGroup() as tasks:
-            for number in range(1, 5):
-                tasks.create_task(booker.work(f"A{number}"))
-            try:
-                await booker.goes_on(cluster)
-                await trouble(booker)
-                await booker.goes_on(cluster)
-            finally:
-                booker.stop()
-        kept = {booking.id async for booking in client.history(limit=100)}
-    assert {booking.id for booking in booker.done} == kept, "what was confirmed is what is there, once"
+async def _under_load(cluster: ProcessCluster, trouble: Callable[[LibraryLoad], Awaitable[None]]) -> None:
+    """Run `trouble` while four people work, then check that no call failed and no booking was lost or doubled."""
+    async with library_load(cluster, people=4, per_second=1000) as load:
+        await load.progress(SOME_BOOKINGS)
+        await trouble(load)
+        await load.progress(SOME_BOOKINGS)
+    assert not load.failed
+    assert (await load.check()).failures == []
 
 
 async def test_no_client_call_fails_during_rolling_restart(cluster: ProcessCluster) -> None:
     """Under load, each node in turn gets SIGTERM, exits with status 0 and restarts. No call fails and no booking is lost."""
 
-    async def roll(booker: Booker) -> None:
+    async def roll(load: LibraryLoad) -> None:
         for node in list(cluster):
             assert await node.terminate() == 0
             node.start()
             await cluster.wait_until_ready()
-            await booker.goes_on(cluster)
+            await load.progress(SOME_BOOKINGS)
 
     await _under_load(cluster, roll)
-    await cluster.wait_until_equal()
 
 
 async def test_no_client_call_fails_when_leader_is_killed(cluster: ProcessCluster) -> None:
     """After SIGKILL to the leader under load, the other nodes keep serving, and the restarted node catches up."""
 
-    async def kill(booker: Booker) -> None:
+    async def kill(load: LibraryLoad) -> None:
         leader = await cluster.wait_for_leader()
         leader.kill()
         await cluster.wait_for_leader()
-        await booker.goes_on(cluster)
+        await load.progress(SOME_BOOKINGS)
         leader.start()
         await cluster.wait_until_ready()
 
     await _under_load(cluster, kill)
-    await cluster.wait_until_equal()
 
 
 @pytest.mark.nightly  # The regular suite covers this with 100 requests in tests/integration/test_api_guarantees.py.
@@ -138,15 +94,14 @@ async def test_one_of_30_concurrent_bookings_succeeds(cluster: ProcessCluster) -
 async def test_no_client_call_fails_while_leader_is_paused(cluster: ProcessCluster) -> None:
     """After SIGSTOP under load, the leader accepts connections but never responds. Every client call still succeeds."""
 
-    async def pause(booker: Booker) -> None:
+    async def pause(load: LibraryLoad) -> None:
         leader = await cluster.wait_for_leader()
         leader.pause()
         await cluster.wait_for_leader(not_=leader)
-        await booker.goes_on(cluster)
+        await load.progress(SOME_BOOKINGS)
         leader.resume()
 
     await _under_load(cluster, pause)
-    await cluster.wait_until_equal()
 
 
 async def test_two_clients_can_refresh_same_session_concurrently(cluster: ProcessCluster) -> None:

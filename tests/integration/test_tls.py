@@ -2,7 +2,6 @@
 
 import asyncio
 import signal
-from itertools import cycle
 from os import kill
 from pathlib import Path
 from typing import Any
@@ -14,18 +13,20 @@ import yaml
 from deskraft.client._async_client import Client
 from deskraft.node.config.authority import Authority
 from deskraft.node.transport.certificates import trusting
+from scripts.tools.chaos.library_load import library_load
 from scripts.tools.chaos.proxy_network import on_wires
+from scripts.tools.chaos.workload import SPACE_RULES
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
     LEADER_SECONDS,
+    SPACES,
     NodeProcess,
     ProcessCluster,
     running_cluster,
 )
 
 HERE = "127.0.0.1"
-HOURS = range(8, 22)
 
 
 class Operator:
@@ -72,46 +73,29 @@ class Operator:
         await self.cluster.wait_until_ready()
 
 
-async def book(cluster: ProcessCluster, enough: asyncio.Event) -> int:
-    """Book and cancel in a loop until `enough` is set, and return the number of rounds. Any failed call fails the test."""
-    done = 0
-    async with Client(",".join(cluster.urls)) as ada:
-        await ada.register("ada", "a long pass phrase")
-        await ada.login("ada", "a long pass phrase")
-        for hour in cycle(HOURS):
-            if enough.is_set():
-                break
-            booking = await ada.book_local("A1", "2030-12-02", f"{hour:02}:00", space="hq")
-            await ada.cancel(booking.id)
-            done += 1
-    return done
-
-
 async def test_tls_is_enabled_under_load_without_failed_calls(tmp_path: Path) -> None:
     """TLS is first accepted, then required. Afterwards plaintext is refused, and certificates are renewed without a restart."""
-    async with running_cluster(tmp_path) as cluster:
+    async with running_cluster(tmp_path, spaces=[*SPACES, SPACE_RULES]) as cluster:
         operator = Operator(cluster)
-        enough = asyncio.Event()
-        booking = asyncio.create_task(book(cluster, enough))
-        operator.write("accept", "accept")
-        first, second, third = cluster
-        await operator.restart(first)
-        operator.write("accept", "require")
-        assert "n2, n3. Keep mode: accept until they are" in await operator.reload(first)
-        operator.write("accept", "accept")
-        await operator.restart(second)
-        await operator.restart(third)
-        operator.write("accept", "require")
-        for node in cluster:
+        async with library_load(cluster, people=1, per_second=1000) as load:
+            operator.write("accept", "accept")
+            first, second, third = cluster
+            await operator.restart(first)
+            operator.write("accept", "require")
+            assert "n2, n3. Keep mode: accept until they are" in await operator.reload(first)
+            operator.write("accept", "accept")
+            await operator.restart(second)
+            await operator.restart(third)
+            operator.write("accept", "require")
+            for node in cluster:
 
-            async def required(node: NodeProcess = node) -> bool:
-                return "event=reloaded changed=peer_tls " in await operator.reload(node)
+                async def required(node: NodeProcess = node) -> bool:
+                    return "event=reloaded changed=peer_tls " in await operator.reload(node)
 
-            await cluster.wait_until(required, LEADER_SECONDS, f"{node.id} does not require TLS")
-        assert not booking.done(), booking.result()
-        enough.set()
-        assert await booking > 20
-        await cluster.wait_until_equal()
+                await cluster.wait_until(required, LEADER_SECONDS, f"{node.id} does not require TLS")
+            await load.progress(20)
+        assert not load.failed
+        assert (await load.check()).failures == []
 
         await certificates_are_renewed(operator, first)
         await who_has_no_certificate_stays_outside(operator, third)

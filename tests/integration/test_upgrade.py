@@ -21,6 +21,6 @@ async def test_rolling_upgrade_is_invisible_to_clients(tmp_path: Path) -> None:
         gc.enable()  # The upgrade drill disables garbage collection, so enable it again.
     print("\n".join(summary(outcome)))
     assert outcome.ok, summary(outcome)
-    assert len(outcome.calls) > 100
+    assert len(outcome.load.calls) > 100
     has_same_rules = fixtures.facts_of(release).rules == VERSION
     assert ("n1 leads with the old program" in [step.title for step in outcome.steps]) == has_same_rules

@@ -28,7 +28,7 @@ from scripts.tools.cluster.cluster import (
 )
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from scripts.tools.servers.receiver import Behaviour, Received, Receiver, hang, receiving, responding
-from tests.integration.support.clusters import wait_until
+from tests.integration.support.clusters import feed_of, wait_until
 
 NOTICE_SECONDS = 60.0  # The first retry comes within 6 s, and the second within 18 s.
 SHORT_PAUSES = """
@@ -45,18 +45,6 @@ def place_of(text: str) -> tuple[int, int]:
     """Parse an event id into a sortable (log index, position) tuple."""
     index, _, position = text.partition(".")
     return int(index), int(position)
-
-
-async def feed_of(admin: Client) -> list[FeedEvent]:
-    """Return all events of the feed, in order."""
-    found: list[FeedEvent] = []
-    after: str | None = None
-    while True:
-        page = await admin.events_page(after)
-        found += page.items
-        if page.next is None:
-            return found
-        after = page.next
 
 
 class Booker:

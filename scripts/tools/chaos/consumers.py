@@ -35,7 +35,6 @@ from scripts.tools.chaos.workload import FIXED_SPACE, ROOM_SPACE
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation
 from scripts.tools.cluster import heavy_writes
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ProcessCluster
-from scripts.tools.cluster.webhook_failover import find_violations
 
 TYPES = ("deskraft.booking",)
 STAYS_SECONDS = (1.0, 5.0)  # Range of time for which the node-switching reader stays on one node.
@@ -240,6 +239,22 @@ class Consumers:
             "events": len(self.by_library), "moves_of_the_wanderer": self.moves,
             "webhook_deliveries": self.delivered, "webhook_repeats": self.repeats,
         }  # fmt: skip
+
+
+def find_violations(committed: dict[str, str], arrived: list[dict[str, str]]) -> list[str]:
+    """Return the missing, uncommitted and out-of-order deliveries. Duplicates are allowed. `committed` maps event ids to subjects."""
+    places = {event_id: tuple(map(int, event_id.split("."))) for event_id in committed}
+    found = [f"never received {event_id}" for event_id in committed.keys() - {each["id"] for each in arrived}]
+    latest: dict[str, tuple[int, ...]] = {}
+    for event_id in dict.fromkeys(each["id"] for each in arrived):
+        if event_id not in committed:
+            found.append(f"received {event_id}, which was never committed")
+            continue
+        subject, place = committed[event_id], places[event_id]
+        if place < latest.get(subject, (0, 0)):
+            found.append(f"{subject}: {event_id} came after a later one")
+        latest[subject] = max(place, latest.get(subject, (0, 0)))
+    return found
 
 
 async def _kept_by(url: str) -> list[Event]:

@@ -24,22 +24,13 @@ import sys
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import asdict, dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from deskraft.statemachine.limits import MAX_KEYS_PER_SCOPE
 from scripts.tools.chaos.probes import (
-    CROWD_SEATS,
-    FIRST_DAY,
-    HOURS,
-    PROBE_SEATS,
-    SEATS,
-    SPACE,
-    WRITERS,
     Bench,
-    crowd,
     running_bench,
 )
 from scripts.tools.chaos.proxy_network import Impairment
@@ -48,9 +39,6 @@ from scripts.tools.simulator.record import release_name
 
 AFTER_SECONDS = 0.5  # Keep measuring for this long after a restart or leadership transfer has finished.
 SETTLE_SECONDS = 1.0  # Distant links carry the load for this long before the leader is killed.
-CONNECTIONS = 60
-LOAD_SECONDS = 4.0
-MAX_BOOKINGS = MAX_KEYS_PER_SCOPE * 9 // 10  # One user makes them all, and each takes an idempotency key.
 
 
 @dataclass(frozen=True)
@@ -76,7 +64,6 @@ class Case:
     inject: Callable[[Bench], Awaitable[None]]
     wires: bool = False
     gentle: bool = False  # Whether this is a planned operation, during which no client library call may fail.
-    loaded: bool = True
 
 
 async def _kill(bench: Bench) -> None:
@@ -162,26 +149,6 @@ async def _transfer(bench: Bench) -> None:
     bench.note_pause(began)
 
 
-async def _load(bench: Bench) -> None:
-    """Measure throughput and latency under closed-loop load, first of bookings and then of history reads."""
-    await bench.calm()
-    per_seat = min(HOURS, MAX_BOOKINGS // CROWD_SEATS)
-
-    def book(connection: int, turn: int) -> tuple[str, str, object]:
-        place = turn * CONNECTIONS + connection
-        seat = SEATS[WRITERS + PROBE_SEATS + place % CROWD_SEATS]
-        start = FIRST_DAY + timedelta(hours=place // CROWD_SEATS)
-        assert place // CROWD_SEATS < per_seat, "one person has no keys left"
-        body = {"space_id": SPACE, "seat_id": seat, "starts_at": start.isoformat()}
-        return "POST", "/api/v1/bookings", body
-
-    for what, request in (("bookings", book), ("histories", lambda *_: ("GET", "/history?limit=10", None))):
-        response = await crowd(bench, CONNECTIONS, LOAD_SECONDS, request)
-        bench.rates[what] = round(response.per_second)
-        bench.seen[f"latency of {what}"] = response.seconds
-        bench.failed += ["refused"] * response.refused
-
-
 FAST = (150.0, 500.0)
 SILENT = (1000.0, 2000.0)
 PAUSE = (100.0, 300.0)
@@ -206,13 +173,12 @@ CASES = {
     "minority": Case("SIGKILL of as many as may fail, the leader among them", 10, (), _kill_minority),
     "distant-150": _distant(150, 2000.0),
     "distant-300": _distant(300, 3000.0),
-    "load": Case("a crowd of 60 connections", 1, (), _load, loaded=False),
 }
 
 
 async def measure(case: Case, members: int, rounds: int, seed: int) -> dict[str, Any]:
     """Run a scenario for `rounds` rounds on a new cluster, and return its results as a JSON-serializable dict."""
-    async with running_bench(members, seed, wires=case.wires, loaded=case.loaded) as bench:
+    async with running_bench(members, seed, wires=case.wires) as bench:
         await bench.calm()
         for number in range(rounds):
             await case.inject(bench)
@@ -220,16 +186,16 @@ async def measure(case: Case, members: int, rounds: int, seed: int) -> dict[str,
             print(f"  {number + 1} of {rounds}: {shown}", flush=True)
         await bench.calm()
     seen = {what: spread_ms(values) for what, values in bench.seen.items()}
-    met = not (case.gentle and bench.failed) and all(bound.met(seen[bound.what]) for bound in case.bounds)
+    failed = bench.load.failed
+    met = not (case.gentle and failed) and all(bound.met(seen[bound.what]) for bound in case.bounds)
     return {
         "title": case.title,
         "rounds": rounds,
         "bounds": [asdict(bound) for bound in case.bounds],
         "seen": seen,
-        "rates_per_second": bench.rates,
-        "library_calls": len(bench.writes) + len(bench.failed),
-        "library_failed": len(bench.failed),
-        "failures": sorted(set(bench.failed))[:5],
+        "library_calls": len(bench.load.calls),
+        "library_failed": failed.total(),
+        "failures": sorted(failed)[:5],
         "met": met,
     }
 
@@ -266,9 +232,6 @@ def table(results: Sequence[dict[str, Any]]) -> str:
         if case.gentle and any(rows):
             cells = [f"{row['library_failed']} of {row['library_calls']:,}" if row else "" for row in rows]
             lines.append(f"| {case.title}: failed calls of the library | 0 | {' | '.join(cells)} |")
-        for what in dict.fromkeys(what for row in rows if row for what in row["rates_per_second"]):
-            cells = [f"{row['rates_per_second'][what]:,} a second" if row else "" for row in rows]
-            lines.append(f"| {case.title}: {what} | | {' | '.join(cells)} |")
     return "\n".join(lines)
 
 

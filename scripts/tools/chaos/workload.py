@@ -161,6 +161,7 @@ class Workload:
         self.seed = seed
         self.pause_seconds = pause_seconds
         self.began = time.monotonic()
+        self.day_seconds = DAY_SECONDS
         # Time after which a cancelled booking may be archived and an idempotency key expires.
         self.settle_seconds = math.inf
         self.stopping = asyncio.Event()
@@ -171,7 +172,7 @@ class Workload:
 
     def day(self) -> date:
         """Return the day that the clients are currently booking."""
-        return FIRST_DAY + timedelta(days=int((time.monotonic() - self.began) / DAY_SECONDS))
+        return FIRST_DAY + timedelta(days=int((time.monotonic() - self.began) / self.day_seconds))
 
 
 class Worker:

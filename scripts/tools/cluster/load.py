@@ -2,6 +2,9 @@
 
 Each request is retried on another node with the same key until its response is final, so the outcome of every key is known.
 `Load.check` then verifies that the nodes' state matches all responses.
+
+This is not the chaos workload, whose clients may give up and which knows a fixed set of nodes. These writers
+follow changes of the membership, and run at full speed only while a test waits for their progress.
 """
 
 import asyncio

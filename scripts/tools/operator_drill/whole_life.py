@@ -1,6 +1,7 @@
 """Takes a TLS cluster through its whole life on loopback, starting each member from the folder that Deskraft wrote for it.
 
-A host is a folder, so this part of the drill needs neither root nor containers.
+A host is a folder, so this part of the drill needs neither root nor containers. It does not use
+`running_cluster`, because the folders and the commands that Deskraft prints are what it tests.
 """
 
 import json

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from deskraft.client._async_client import Client
+from deskraft.client.events import FeedEvent
 from scripts.tools.chaos.faults.archive import archive_metrics
 from scripts.tools.cluster.cluster import ADMIN_PASSWORD, LEADER_SECONDS, NodeProcess, ProcessCluster, ended
 
@@ -43,6 +44,18 @@ async def make_sample_bookings(cluster: ProcessCluster) -> dict[str, str]:
         made = [await client.book("hq", f"A{number}", start) for number in (1, 2, 3)]
         await client.cancel(made[0].id)
         return {booking.id: booking.status async for booking in client.history()}
+
+
+async def feed_of(admin: Client) -> list[FeedEvent]:
+    """Return all events of the feed, in order."""
+    found: list[FeedEvent] = []
+    after: str | None = None
+    while True:
+        page = await admin.events_page(after)
+        found += page.items
+        if page.next is None:
+            return found
+        after = page.next
 
 
 async def reload_by_signal(cluster: ProcessCluster, changed: str) -> None:

@@ -2,7 +2,8 @@
 
 The load is an open loop. Each call starts when it is due, whether or not earlier calls have returned, and is timed from then.
 A slow cluster therefore gets no fewer requests, and a late generator can only make the result worse. The generator records its
-own delay, so that a reader can tell the two apart.
+own delay, so that a reader can tell the two apart. The chaos workload cannot judge latency, because its clients wait
+for each response.
 """
 
 import asyncio

@@ -1,6 +1,8 @@
 """Runs three nodes of any release on loopback, with a webhook receiver and a mail server.
 
 The nodes are started with only `deskraft node` and a `cluster.yml`, which every release supports.
+This module cannot use `scripts.tools.cluster.cluster`, which imports today's `deskraft`: in the recording
+process, that name belongs to the release that is recorded.
 """
 
 import email
