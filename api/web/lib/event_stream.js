@@ -27,6 +27,7 @@ let running = null;
 let asked = []; // the event types that the open stream requested
 let restarting = false;
 let begun = false;
+let isRefused = false; // The stream has got 403 since it was last open.
 
 /**
  * Subscribe to events. `types` are event types or their prefixes, as in `?type=`, such as `["deskraft.booking"]`.
@@ -136,7 +137,12 @@ async function run(control) {
       const answer = await watched(base, origins, opening);
       if (!answer.ok) failed.add(base);
       if (answer.status === 401) await renew();
-      else if (answer.ok) {
+      else if (answer.status === 403) {
+        // No events will come. The refusal of the screen's own read leads the user to the step that is missing.
+        if (!isRefused) resets.call();
+        isRefused = true;
+      } else if (answer.ok) {
+        isRefused = false;
         failed.clear();
         heard();
         if (wasCut) reopened.call();

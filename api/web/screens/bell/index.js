@@ -2,7 +2,8 @@
 // browser shows the same; an event only triggers a fetch. Changes made by other people count as unread and are
 // announced to screen readers. The user's own changes are only listed.
 
-import { Problem } from "../../lib/api.js";
+import { onConnection, Problem } from "../../lib/api.js";
+import { onClock } from "../../lib/clock.js";
 import { menu } from "../../lib/dialog.js";
 import { byId, el, icon, refill, withTimes } from "../../lib/dom.js";
 import { followOwn, onHiding, onReopened, onReset } from "../../lib/event_stream.js";
@@ -44,6 +45,7 @@ const DEBOUNCE_MS = 150;
 const emptyInbox = (userId) => ({ userId, items: [], index: 0, readIndex: 0 });
 let inbox = emptyInbox(null);
 let isScheduled = false;
+let isDue = false; // The last read has failed, and a repeat may succeed.
 
 const unread = () => inbox.items.filter((item) => !item.isOwn && item.index > inbox.readIndex);
 
@@ -201,9 +203,15 @@ function fetchSoon() {
   isScheduled = true;
   setTimeout(() => {
     isScheduled = false;
-    fetchNewer().catch(ignoreProblem);
+    isDue = false;
+    fetchNewer().catch((error) => {
+      isDue = error.status !== 403; // The event stream reopens when the account may read again.
+      ignoreProblem(error);
+    });
   }, DEBOUNCE_MS);
 }
+
+const fetchIfDue = () => isDue && !document.hidden && fetchSoon();
 
 /** Remove the colleagues' bookings that the user may no longer see. */
 async function dropHidden() {
@@ -221,6 +229,7 @@ async function dropHidden() {
 
 function onOpen() {
   markRead();
+  fetchIfDue();
   dropHidden().catch(ignoreProblem); // A change of groups or of a space can hide a colleague too.
 }
 
@@ -244,4 +253,6 @@ function begin(current) {
 onUser(begin);
 onReset(fetchSoon);
 onReopened(fetchSoon);
+onConnection((connection) => connection === "live" && fetchIfDue());
+onClock("minute", fetchIfDue);
 begin(user());
