@@ -129,14 +129,16 @@ class Rooms:
         *,
         add: Sequence[Invitee] = (),
         remove: Sequence[Invitee] = (),
+        subject: str | None = None,
         language: str = "en",
         key: str | None = None,
     ) -> Booking:
-        """Add and remove attendees of a meeting; everybody else stays.
+        """Add and remove attendees of a meeting; everybody else stays. A `subject` becomes its title.
 
         Raises Refused as `set_attendees` does.
         """
-        body = {"add_attendees": list(add), "remove_attendees": list(remove), "language": language}
+        title = {} if subject is None else {"subject": subject}
+        body = {"add_attendees": list(add), "remove_attendees": list(remove), "language": language, **title}
         return await self._client.send("PATCH", _attendees_path(booking_id), body, Booking, key=key)
 
     async def change_series(

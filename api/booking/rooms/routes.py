@@ -17,6 +17,7 @@ from deskraft.api.booking.bookings.attendees import (
     invitations_of,
 )
 from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_response
+from deskraft.api.booking.bookings.schemas import Subject
 from deskraft.api.booking.people_search import matching_people
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
@@ -24,7 +25,7 @@ from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import directory_of
 from deskraft.api.core.views.serializers import staff_of
-from deskraft.statemachine.booking.attendee_edits.model import EditAttendees
+from deskraft.statemachine.booking.attendee_edits.model import EditAttendees, NewSubject
 from deskraft.statemachine.booking.rooms.model import DeclineMeeting, SetAttendees
 from deskraft.wire.bookings import BookingView, PeopleView
 
@@ -35,6 +36,15 @@ class DeclineBody(Body, frozen=True, omit_defaults=True):
     """Options for declining an invitation. The body is optional."""
 
     series: Annotated[bool, Meta(description="Decline all remaining dates of the booking's series.")] = False
+
+
+class MeetingEditBody(AttendeeEditBody, frozen=True, omit_defaults=True):
+    """Additions to the attendees, removals, and a new title. Everybody else stays on the list."""
+
+    subject: Annotated[
+        Subject | None,
+        Meta(description="The new title. It needs rules version 13. Omitted: it is unchanged."),
+    ] = None
 
 
 ROUTES = Routes()
@@ -64,22 +74,23 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
     "/api/v1/bookings/{booking_id}/attendees",
     "Add or remove attendees of a room booking",
     {200: BookingView},
-    body=AttendeeEditBody,
-    problems=(*_OVER, *ATTENDEE_PROBLEMS, "user-not-found", "no-room"),
+    body=MeetingEditBody,
+    problems=(*_OVER, *ATTENDEE_PROBLEMS, "forbidden", "user-not-found", "no-room"),
     example={"add_attendees": [{"name": "Vera Orlova", "email": "vera@example.org"}]},
 )
-async def edit_attendees(context: RequestContext, body: AttendeeEditBody) -> web.Response:
+async def edit_attendees(context: RequestContext, body: MeetingEditBody) -> web.Response:
     """The changes apply to the list as it is then, so they undo no other change.
 
-    Withheld emails to guests are tried again.
+    If the list is refused, the title stays too. Withheld emails to guests are tried again.
     """
     booking_id = path_id(context, "booking_id", "booking-not-found")
     state = await context.read_state()
     booking = managed_booking(state, context.unchecked_user(state), booking_id)
     organiser_id, booking_ids = ("", ()) if booking is None else (booking.user_id, (booking.id,))
     edit = edit_of(context, body, organiser_id, booking_ids)
-    whole = as_one_list(state, [booking] if booking else [], edit)
-    command = EditAttendees(booking_id, edit) if whole is None else SetAttendees(booking_id, whole)
+    subject = None if body.subject is None else NewSubject(body.subject)
+    whole = None if subject else as_one_list(state, [booking] if booking else [], edit)
+    command = EditAttendees(booking_id, edit, subject) if whole is None else SetAttendees(booking_id, whole)
     return booking_response(context, await submit(context, command, body))
 
 

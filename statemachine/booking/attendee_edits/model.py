@@ -11,8 +11,15 @@ class AttendeeEdit(Record, frozen=True):
     removed: tuple[Invitee, ...] = ()
 
 
+class NewSubject(Record, frozen=True):
+    """A meeting's new title. An empty text clears the title, so a bare string would look like an unused field."""
+
+    text: str
+
+
 class EditAttendees(Record, frozen=True, tag=760):
-    """Add and remove attendees of a room booking. The other attendees stay as they are."""
+    """Add and remove attendees of a room booking. The other attendees stay, and so does the title without `subject`."""
 
     booking_id: str
     edit: AttendeeEdit
+    subject: NewSubject | None = None

@@ -9,6 +9,8 @@ from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.front_desk.model import WriteNote
+from deskraft.statemachine.booking.front_desk.rules import check_note, write_note
 from deskraft.statemachine.booking.rooms import rules as rooms
 from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
 from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_INVITED_AT_ONCE
@@ -27,7 +29,7 @@ Lists = list[tuple[Booking, Invitations]]
 def edit_attendees(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: EditAttendees
 ) -> Outcome:
-    """Add and remove attendees of one booking, and retry its withheld emails.
+    """Add and remove attendees of one booking, set its title, and retry its withheld emails, atomically.
 
     A list over capacity may stay so, but not grow.
     """
@@ -37,12 +39,17 @@ def edit_attendees(
     lists = checked_lists(tables, context, (booking,), command.edit)
     if isinstance(lists, Outcome):
         return lists
+    renaming = None if command.subject is None else WriteNote(booking.id, None, command.subject.text)
+    if renaming is not None and (fault := check_note(tables, envelope.scope, booking, renaming)):
+        return context.refuse(fault)
     position = len(context.events)
     returning = returning_in(tables, command.edit)
     for _, invitations in lists:
         booking = rooms.replace_list(
             tables, context, booking, invitations, envelope.scope, returning=returning
         )
+    if renaming is not None:  # The title comes last, so that removed attendees are not sent it.
+        return replace(write_note(tables, context, envelope, renaming), position=position)
     return Outcome("ok", context.index, position, booking)
 
 

@@ -50,7 +50,7 @@ EXEMPT = {
     "admin/picture.js": (2, "A picture is sent only if the user has chosen one."),
     "admin/setup/steps.js": (1, "The name is sent only if it was edited."),
     "desk/assignments.js": (1, "The last day is one value, which the user has just chosen."),
-    "rooms/attendees.js": (3, "It sends additions and removals, and the title only if it was edited."),
+    "rooms/attendees.js": (2, "It sends additions and removals, and the title only if it was edited."),
     "week/question.js": (1, "Each button sends its own value."),
 }
 

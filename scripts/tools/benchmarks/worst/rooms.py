@@ -6,7 +6,7 @@ from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.booking.approval.held_places import place_of, vacate
-from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees
+from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees, NewSubject
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms import invitations, notices
@@ -106,7 +106,8 @@ def _replace_all(office: Office) -> Command:
 @command(EditAttendees, "replaces everybody")
 def _edit_all(office: Office) -> Command:
     (booking_id,) = _meetings(office, 1)
-    return EditAttendees(booking_id, AttendeeEdit(_guests(office, "new"), _everybody(office, booking_id)))
+    edit = AttendeeEdit(_guests(office, "new"), _everybody(office, booking_id))
+    return EditAttendees(booking_id, edit, NewSubject("Renamed"))
 
 
 def _everybody(office: Office, booking_id: str) -> tuple[Invitee, ...]:

@@ -4,7 +4,7 @@ import random
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees
+from deskraft.statemachine.booking.attendee_edits.model import AttendeeEdit, EditAttendees, NewSubject
 from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking, DayGrid
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
@@ -91,7 +91,8 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], r
         return "book-room", BookRoom(BookFor("", "", "", place(name), subject=name), invitations)
     target = rng.choice(mine)
     if roll < 0.53 and state.version >= SINCE["EditAttendees"]:
-        return "attendees", EditAttendees(target.id, edit_with(invitations))
+        subject = NewSubject(name) if roll < 0.49 and state.version >= SINCE["NewSubject"] else None
+        return "attendees", EditAttendees(target.id, edit_with(invitations), subject)
     if roll < 0.6:
         return "attendees", SetAttendees(target.id, invitations)
     if roll < 0.67:
