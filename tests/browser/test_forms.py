@@ -7,6 +7,7 @@ from playwright.async_api import Page, Route
 from tests.api.conftest import Node
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
+from tests.browser.owners import own_screen
 from tests.browser.pages import assert_accessible
 from tests.browser.support.dialogs import dialog, press_in_dialog
 from tests.browser.support.navigation import open_admin_view
@@ -136,7 +137,11 @@ async def switch_on(page: Page, name: str, value: str) -> None:
     await page.locator(f"[name={name}]").fill(value)
 
 
-async def test_saving_rules_reports_partial_failure_and_can_be_retried(node: Node, page: Page) -> None:
+async def test_saving_rules_reports_partial_failure_and_can_be_retried(
+    node: Node, open_page: OpenPage
+) -> None:
+    await node.post(f"/api/v1/admin/users/{await node.register('alice')}/promote", None, await node.admin())
+    page = await own_screen(node, open_page, "history", errors_allowed=("half saved",))
     parts = [{"name": "Evening", "starts": "18:00", "ends": "24:00"}]
     await node.patch(HQ, {"policy": {"gap_minutes": 95}, "day_parts": parts}, await node.admin())
     await open_admin_view(page, "space?id=hq&tab=rules")

@@ -24,8 +24,8 @@ async def sell_hours(node):
     return await node.user()
 
 
-async def sale_to_alice(node, open_page):
-    page = await open_desk(node, open_page, language="en")
+async def sale_to_alice(node, open_page, **options):
+    page = await open_desk(node, open_page, language="en", **options)
     await page.get_by_role("button", name="New booking").click()
     await page.locator("dialog [name=who]").fill("alice")
     await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
@@ -55,7 +55,8 @@ async def test_front_desk_sells_a_plan_and_books_in_one_dialog(node, open_page):
 
 async def test_pack_is_sold_once_although_the_first_desk_was_taken(node, open_page):
     alice = await sell_hours(node)
-    page = await sale_to_alice(node, open_page)
+    # The sale stands by design, and the dialog shows its receipt beside the refusal.
+    page = await sale_to_alice(node, open_page, errors_allowed=("half saved",))
     await page.locator("dialog [name=seat]").select_option("A1")
     await page.locator("dialog [name=amount]").fill("10")
 

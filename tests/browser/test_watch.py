@@ -1,5 +1,7 @@
 """Plants each fault that `watch.js` must report, beside the nearest case that it must accept."""
 
+import re
+
 import pytest
 
 SHOW_REFUSAL = """async (textOf) => {
@@ -20,6 +22,18 @@ SUBMIT_ADDS_FIELD = """(top) => {
     });
     form.requestSubmit();
 }"""
+SUBMIT_WRITES = """async (paths) => {
+    const form = document.querySelector("main").appendChild(document.createElement("form"));
+    form.addEventListener("submit", (event) => event.preventDefault());
+    form.requestSubmit();
+    for (const path of paths) await fetch(`/api/v1/${path}`, { method: "POST" });
+}"""
+REFUSE_STREAM = """async (isRead) => {
+    for (const type of ["open", "refused"]) await fetch(`/api/v1/events?type=${type}`);
+    if (!isRead) return;
+    await fetch("/api/v1/spaces");
+    await new Promise((resolve) => setTimeout(resolve, 2000));
+}"""
 # The watcher's own timer is older and no longer than this one, so it fires first.
 AFTER_THE_WATCHER = "() => new Promise((resolve) => setTimeout(resolve, 50))"
 
@@ -31,13 +45,17 @@ AFTER_THE_WATCHER = "() => new Promise((resolve) => setTimeout(resolve, 50))"
         (SHOW_REFUSAL, "Не доставлено: status: 503", "add_attendees/0/email: нет", "shows a field path"),
         (SHOW_REFUSAL, "Почта: 550 5.1.1 No such user here", "{title}", "falls back to English"),
         (SUBMIT_ADDS_FIELD, "100px", "-258px", 'the field "code" outside the window'),
+        (SUBMIT_WRITES, ["refused", "stored"], ["stored", "refused"], "half saved"),
+        (REFUSE_STREAM, True, False, "no read follows a refused stream"),
     ],
-    ids=["width", "path", "english", "field"],
+    ids=["width", "path", "english", "field", "save", "stream"],
 )
 async def test_watcher_reports_only_the_planted_fault(node, open_page, script, harmless, planted, report):
     url = str(node.client.make_url("/#/mine"))
     page = await open_page(url, language="ru", device="phone", errors_allowed=(report,))
     await page.get_by_role("heading", level=1).wait_for()
+    await page.route(re.compile(r"[/=](stored|open)$"), lambda route: route.fulfill(json={}))
+    await page.route(re.compile(r"[/=]refused$"), lambda route: route.fulfill(status=403, json={}))
     reports = []
     page.on("console", lambda message: message.text.startswith("watch:") and reports.append(message.text))
     await page.evaluate(script, harmless)

@@ -1,7 +1,11 @@
 // Watches every page that `open_page` opens. Each fault becomes a console error, which fails the test.
 //
-// A fault is a page that is wider than its window, a refusal in the API's own words, or a required field that
-// a submit adds outside the window. test_watch.py plants each of them.
+// test_watch.py plants each of these faults:
+// - A page is wider than its window.
+// - A refusal is shown in the API's own words.
+// - A submit adds a required field outside the window.
+// - A submit stores one write, and a later one is refused.
+// - The event stream is refused, and no read follows.
 (() => {
   const QUIET_MS = 50; // The page is judged when it has not changed for this long.
   const FIELD_PATH = /(?:^|[.] )[a-z_]+(?:\/\w+)*: \S|\b[a-z_]+\/\d+(?:\/\w+)*: /;
@@ -22,7 +26,10 @@
   const apiSentences = new Set();
   const send = fetch;
   window.fetch = async (...request) => {
+    const [url, { method = "GET" } = {}] = request;
+    const observers = [observeSave(method, String(url)), observeStream(method, String(url))];
     const response = await send(...request);
+    for (const observe of observers) observe?.(response);
     if (response.headers.get("Content-Type")?.startsWith("application/problem+json"))
       response.clone().json().then(recordSentences, () => {});
     return response;
@@ -61,6 +68,45 @@
     submit = null;
     const { top, bottom } = field.getBoundingClientRect();
     if (top < 0 || bottom > innerHeight) report(`a submit has added the field "${field.name}" outside the window`);
+  }
+
+  // These requests store nothing that the user would call a part of the save.
+  const NO_SAVE = /\/auth\/|\/preview$|[?&]dry_run=true|\/inbox\/read$|\/picture-parts$/;
+  // The page repeats the request after these refusals, if need be after a question.
+  const REPEATED = /:(unauthenticated|step-up-needed|affected-changed|revision-changed|overloaded)$/;
+  // A form that has created a space resumes after a refusal, with the same space.
+  const resuming = new WeakSet();
+  let save = null; // The last submit and its stored write, until the user does anything else.
+  addEventListener("submit", ({ target: form }) => (save = { form, stored: "" }), true);
+  for (const type of ["pointerdown", "keydown", "input", "hashchange"])
+    addEventListener(type, () => (save = null), true);
+
+  function observeSave(method, url) {
+    if (!save || method === "GET" || NO_SAVE.test(url)) return null;
+    const [current, { form, stored }] = [save, save];
+    return async (response) => {
+      if (response.ok) {
+        current.stored = `${method} ${url}`;
+        if (url.endsWith("/admin/spaces")) resuming.add(form);
+      } else if (stored && response.status < 500 && !resuming.has(form)) {
+        const { type } = await response.clone().json().catch(() => ({}));
+        if (!REPEATED.test(type)) report(`a submit is half saved: ${stored}, but not ${method} ${url}`);
+      }
+    };
+  }
+
+  const READ_MS = 2_000; // A screen reads its data this soon after its stream is refused.
+  let isStreamRefused = false;
+  let unread = 0;
+
+  function observeStream(method, url) {
+    if (method !== "GET" || !url.includes("/api/v1/")) return null;
+    if (!url.includes("/api/v1/events?")) return clearTimeout(unread);
+    return ({ ok, status }) => {
+      if (status === 403 && !isStreamRefused)
+        unread = setTimeout(() => report("no read follows a refused stream"), READ_MS);
+      if (ok || status === 403) isStreamRefused = !ok;
+    };
   }
 
   function look() {
