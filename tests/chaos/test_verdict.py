@@ -6,8 +6,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from scripts.tools import system_programs
 from scripts.tools.chaos import checker, injection, service
-from scripts.tools.chaos.faults import FAULTS, FaultKind, InjectedFault, Nemesis
+from scripts.tools.chaos.faults import FAULTS, FaultKind, InjectedFault, Nemesis, testbed
 from scripts.tools.chaos.faults.testbed import FaultSetupError
 from scripts.tools.chaos.verdict import Verdict
 from scripts.tools.chaos.workload import Call
@@ -64,6 +65,29 @@ def test_only_a_fault_of_its_node_or_majority_excuses_a_request(
     assert service.on_healthy_nodes([UNAVAILABLE._replace(node=node)], faults, node_count=3).asked == counts
 
 
+def looks(began: float, ended: float) -> list[Call]:
+    """Return an answered call for every hundredth of a second."""
+    return [LOOK._replace(began=began + step / 100) for step in range(round((ended - began) * 100))]
+
+
+@pytest.mark.parametrize(
+    ("calls", "seconds"),
+    [
+        (looks(0, 88), 0),
+        ([*looks(0, 40), LOOK._replace(began=40, seconds=18), *looks(58, 88)], 18),
+        ([*looks(0, 40), *(UNAVAILABLE._replace(began=at) for at in range(40, 58)), *looks(58, 88)], 18),
+        ([*looks(0, 70), UNAVAILABLE._replace(began=70, seconds=30)], 18),
+        ([*looks(0, 88), UNAVAILABLE._replace(began=40, seconds=18)], 0),
+        ([LOOK._replace(began=at) for at in range(0, 88, 4)], 0),
+    ],
+    ids=["healthy", "one call waits", "refusals", "until the end", "others are served", "idle clients"],
+)
+def test_time_without_service_is_the_time_in_which_clients_wait_in_vain(
+    calls: list[Call], seconds: int
+) -> None:
+    assert service.seconds_without_service(calls, 0, 88) == pytest.approx(seconds, abs=0.02)
+
+
 def test_run_without_requests_or_writes_does_not_pass() -> None:
     assert judged([], []).word == "error"
     verdict = Verdict()
@@ -80,6 +104,17 @@ async def test_unequal_digests_at_one_index_are_wrong_data(digests: str, violati
     verdict = Verdict()
     await checker.check_digests(cluster, verdict)
     assert (len(verdict.safety), verdict.errors) == (violations, [])
+
+
+def test_mkfs_is_found_and_run_outside_the_path(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("mkfs.ext4", "mount", "umount"):
+        (tmp_path / name).write_text(f"#!/bin/sh\necho {name} ran >&2\nexit 1\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path / "empty"))
+    monkeypatch.setattr(system_programs, "FOLDERS", ())
+    assert testbed.missing_disks.__wrapped__() == "there is no mkfs.ext4"
+    monkeypatch.setattr(system_programs, "FOLDERS", (str(tmp_path),))
+    assert "mkfs.ext4 ran" in testbed.missing_disks.__wrapped__()
 
 
 async def test_fault_whose_set_up_failed_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:

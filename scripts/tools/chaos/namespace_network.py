@@ -10,12 +10,12 @@ changed nor reachable, and nothing remains after this process exits, even if it 
 
 import ctypes
 import os
-import shutil
 import subprocess
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from scripts.tools import system_programs
 from scripts.tools.chaos.proxy_network import API, Impairment, Network, Wire
 from scripts.tools.cluster.cluster import ProcessCluster
 
@@ -45,10 +45,11 @@ TRY = "ip link set lo up && ip link add chaos type bridge && nft add table inet 
 
 def missing() -> str:
     """Try to create a network namespace with a bridge and nft. Return the reason for a failure, or an empty string."""
-    if lacking := [name for name in ("ip", "nft", "nsenter", "unshare") if shutil.which(name) is None]:
+    if lacking := [name for name in ("ip", "nft", "nsenter", "unshare") if not system_programs.path_of(name)]:
         return f"there is no {lacking[0]} (on Debian and Ubuntu: apt install iproute2 nftables util-linux)"
     tried = subprocess.run(
         ["unshare", "--net", "sh", "-c", TRY],
+        env=system_programs.environment(),
         capture_output=True,
         text=True,
         timeout=TOOL_SECONDS,
@@ -207,7 +208,13 @@ def _new_space() -> int:
 
 def _tool(*command: str, text: str = "") -> None:
     done = subprocess.run(
-        command, input=text, capture_output=True, text=True, timeout=TOOL_SECONDS, check=False
+        command,
+        env=system_programs.environment(),
+        input=text,
+        capture_output=True,
+        text=True,
+        timeout=TOOL_SECONDS,
+        check=False,
     )
     if done.returncode:
         raise OSError(f"{' '.join(command)} {text}: {done.stderr.strip()}")

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from scripts.tools.chaos import targets
-from scripts.tools.chaos.service import percent
+from scripts.tools.chaos.service import describe_downtime, percent
 from scripts.tools.machine_speed import SLOW_CORE_MS
 from scripts.tools.simulator import record as records
 
@@ -38,7 +38,7 @@ SHOWN = {  # Maps each case of `targets` to its label in the documentation and t
 }
 KEPT = (
     "faults", "requests", "raw_requests", "raw_answered", "library_calls", "library_answered", "events", "webhook_deliveries",
-    "asked_per_second", "memory_mib", "healthy", "not_judged",
+    "asked_per_second", "memory_mib", "healthy", "not_judged", "measured_seconds", "seconds_without_service",
 )  # fmt: skip
 NODE_COUNTS = (3, 5)
 Run = dict[str, Any]
@@ -219,6 +219,9 @@ def _chaos_column(run: Run) -> dict[str, str]:
         "**Answered by healthy nodes;** 99.9 % are required": f"**{percent(healthy['served'])}** of {healthy['asked']:,}",
         "Calls of the Python client answered": f"{percent(run['library_answered'])} of {run['library_calls']:,}",
         "HTTP requests answered, including those to cut-off nodes": f"{percent(run['raw_answered'])} of {run['raw_requests']:,}",
+        "Time in which no client got an answer": describe_downtime(run)
+        if "measured_seconds" in run
+        else "not measured",
         "Highest memory use of a node at the end": f"{memory} MiB, with {run['archived']:,} bookings archived",
         "Not judged": ", ".join(run["not_judged"]) or "nothing",
     }

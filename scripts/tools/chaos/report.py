@@ -8,7 +8,7 @@ from typing import Any
 
 from scripts.tools.chaos import timeline_chart
 from scripts.tools.chaos.faults import FAULTS
-from scripts.tools.chaos.service import percent
+from scripts.tools.chaos.service import describe_downtime, percent
 from scripts.tools.chaos.verdict import Verdict
 lazy from scripts.tools.chaos.runner import Outcome
 
@@ -86,6 +86,7 @@ def _tiles(outcome: Outcome) -> str:
     tiles = [
         (percent(figures["healthy"]["served"]), f"of {figures['healthy']['asked']:,} requests to healthy nodes with a majority were answered"),
         (percent(figures["library_answered"]), f"of {figures['library_calls']:,} calls of the Python client, during any fault"),
+        (describe_downtime(figures), "without service: clients waited, and none got an answer"),
         (_spread(figures["after_kill_of_leader"]), "to the next write after a killed leader: median, maximum"),
         (_spread(figures["after_silence_of_leader"]), "after a hung or partitioned leader"),
         (_spread(figures["after_handing_over"]), "after a leadership transfer"),

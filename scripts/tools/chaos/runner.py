@@ -280,7 +280,8 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     verdict.checked["sent_to_down_nodes"] = service.sent_to_down_nodes(sent, nemesis.faults)
     verdict.not_judged += not_injected
     # Exclude the warm-up, when all clients register at once.
-    measured = [call for call in calls if call.began >= until - plan.seconds]
+    measured_from = until - plan.seconds
+    measured = [call for call in calls if call.began >= measured_from]
     healthy = service.on_healthy_nodes(measured, nemesis.faults, plan.members)
     under_abuse = service.honest(measured, nemesis.faults)
     service.check_availability(healthy, under_abuse, verdict)
@@ -289,6 +290,10 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     figures["not_injected"] = not_injected
     figures["latency_judged"] = False  # Only `--requirements` judges latency.
     figures["in_quiet"] = service.without_faults(measured, nemesis.faults).figures()
+    figures["measured_seconds"] = round(ended - measured_from, 1)
+    figures["seconds_without_service"] = round(
+        service.seconds_without_service(calls, measured_from, ended), 1
+    )
     figures["healthy"] = healthy.figures()
     figures["honest"] = {kind: served.figures() for kind, served in under_abuse.items()}
     timeline = Timeline(
@@ -333,7 +338,8 @@ def line(outcome: Outcome) -> str:
     healthy = figures["healthy"]
     return (
         f"{outcome.verdict.headline}; {sum(figures['faults'].values())} faults; "
-        f"healthy nodes answered {service.percent(healthy['served'])} of {healthy['asked']:,} requests; seed {plan.seed}"
+        f"healthy nodes answered {service.percent(healthy['served'])} of {healthy['asked']:,} requests; "
+        f"{service.describe_downtime(figures)} without service; seed {plan.seed}"
     )
 
 

@@ -11,8 +11,9 @@ import math
 import statistics
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import Any
 
 from scripts.tools.chaos.faults.nemesis import ABUSES, CatchUp, InjectedFault
@@ -28,6 +29,7 @@ LEAVE_NODES_HEALTHY = (*ABUSES, "hand-over", "streams", "disks-full")
 END_BEFORE_RECOVERY = ("pause", "isolate", "halves", "bridge", "one-way", "loss", "throttle")
 HEALED_SECONDS = 3.0  # Time after a fault ends until service must be back to normal.
 REQUESTS_PER_FAILURE = 1000  # 99.9 %
+SILENCE_SECONDS = 0.2  # The required response time. A shorter wait for the next answer is normal service.
 
 
 def p99_ms(durations_seconds: Iterable[float]) -> float:
@@ -81,6 +83,29 @@ def availability(calls: Sequence[Call]) -> dict[str, float | int]:
         "library_calls": len(library),
         "library_answered": sum(call.answered for call in library) / max(1, len(library)),
     }
+
+
+def seconds_without_service(calls: Sequence[Call], began: float, ended: float) -> float:
+    """Return for how long, within this period, some client waited and no client got an answer.
+
+    A share of requests hides that time, because waiting clients send nothing. Injected faults excuse none of it.
+    """
+    answers = sorted(call.ended for call in calls if call.answered and began < call.ended < ended)
+    edges = [began, *answers, ended]
+    total_seconds = 0.0
+    for last_answer, next_answer in pairwise(edges):
+        if next_answer - last_answer < SILENCE_SECONDS:
+            continue
+        waiting = (call.began for call in calls if call.began < next_answer and call.ended > last_answer)
+        silence_seconds = next_answer - max(last_answer, min(waiting, default=next_answer))
+        if silence_seconds >= SILENCE_SECONDS:
+            total_seconds += silence_seconds
+    return total_seconds
+
+
+def describe_downtime(figures: Mapping[str, Any]) -> str:
+    """Format a run's time without service, such as "18.0 of 88 s"."""
+    return f"{figures['seconds_without_service']:.1f} of {figures['measured_seconds']:.0f} s"
 
 
 @dataclass

@@ -291,4 +291,4 @@ def _draw_availability(axis: Any, outcome: Outcome) -> None:
     axis.tick_params(length=0)
     axis.grid(axis="y", color=LINE, lw=0.6)
     axis.set_axisbelow(True)
-    axis.set_title("Availability in nines")
+    axis.set_title(f"{service.describe_downtime(figures)} without service\nAnswered requests, in nines")

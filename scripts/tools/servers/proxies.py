@@ -1,9 +1,7 @@
 """Runs the configurations in `deploy/proxy` on loopback, each with its real proxy server."""
 
 import asyncio
-import os
 import re
-import shutil
 import socket
 import subprocess
 from collections.abc import AsyncIterator
@@ -19,6 +17,7 @@ from scripts.tools.cluster.cluster import (
     ROOT,
     die_with_parent,
 )
+from scripts.tools.system_programs import path_of
 
 NAME = "desks.example.org"
 BROWSER = "127.0.0.2"  # The client's source address: a loopback address that differs from the proxy's.
@@ -85,11 +84,6 @@ def started(name: str, text: str, port: int, folder: Path) -> subprocess.Popen[b
     return subprocess.Popen(
         [path_of(name) or name, *options[name]], env={"HOME": str(folder)}, preexec_fn=die_with_parent
     )
-
-
-def path_of(name: str) -> str | None:
-    """Return the path of the proxy's program, or None if it is not installed."""
-    return shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
 
 
 def certificates(folder: Path) -> dict[str, object]:

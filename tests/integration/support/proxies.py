@@ -6,7 +6,7 @@ import aiohttp
 import pytest
 
 from scripts.tools.servers.installed import program
-from scripts.tools.servers.proxies import path_of
+from scripts.tools.system_programs import path_of
 
 PATIENCE_SECONDS = 60.0
 SLOW_SECONDS = 4.0  # Longer than the proxies' timeout for ordinary requests.

@@ -27,6 +27,7 @@ from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from scripts.tools import system_programs
 from scripts.tools.servers.names import Names, private_names
 
 FAKETIME = ("/usr/lib/*/faketime/libfaketimeMT.so.1", "/usr/local/lib/faketime/libfaketimeMT.so.1")
@@ -129,7 +130,9 @@ def _small_disk(folder: Path, member: str) -> Iterator[Path]:
 
 
 def _tool(*command: str) -> None:
-    subprocess.run(command, check=True, capture_output=True, timeout=TOOL_SECONDS)
+    subprocess.run(
+        command, env=system_programs.environment(), check=True, capture_output=True, timeout=TOOL_SECONDS
+    )
 
 
 def _faketime() -> Path | None:
@@ -149,7 +152,7 @@ def missing_clocks() -> str:
 @functools.cache
 def missing_disks() -> str:
     """Try once to create and mount a small file system. Return the reason for a failure, or an empty string."""
-    if lacking := [name for name in ("mkfs.ext4", "mount", "umount") if shutil.which(name) is None]:
+    if lacking := [name for name in ("mkfs.ext4", "mount", "umount") if not system_programs.path_of(name)]:
         return f"there is no {lacking[0]}"
     with tempfile.TemporaryDirectory(prefix="deskraft-chaos-") as folder:
         try:
