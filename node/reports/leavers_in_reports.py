@@ -2,11 +2,12 @@
 
 from collections.abc import Iterator
 
-from deskraft.statemachine.accounts.departures.dates import counted_desk, is_held
+from deskraft.statemachine.accounts.departures.dates import counted_desk, is_day_used, is_held
 from deskraft.statemachine.booking.assignments.days import Period
 from deskraft.statemachine.booking.bookings.cancellation import annulled
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.passes.model import LedgerLine
+from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.state import State
 
 
@@ -31,6 +32,8 @@ def is_charge_held(state: State, line: LedgerLine) -> bool:
     if line.user_id not in state.departures.holding or not state.departures.is_gone_on(
         line.user_id, line.day
     ):
+        return False
+    if is_per_date(line.key.unit) and is_day_used(state, line.user_id, line.space_id, line.day):
         return False
     booking = state.bookings.by_id.get(line.booking_id)
     # An archived booking has been refunded, or its charge stands.

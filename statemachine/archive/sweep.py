@@ -10,7 +10,7 @@ from hashlib import blake2s
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts.departures.dates import is_held
+from deskraft.statemachine.accounts.departures.dates import is_leavers_later_desk
 from deskraft.statemachine.accounts.users.model import GUEST, NOBODY
 from deskraft.statemachine.archive.rows import Facts, Personal, Row
 from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS, rooms_key
@@ -85,7 +85,7 @@ def is_needed(tables: Tables, booking: Booking) -> bool:
         return True
     return (
         booking.user_id == GUEST
-        or is_held(tables, booking)
+        or is_leavers_later_desk(tables, booking)
         or booking.id in tables.meetings.by_booking
         or booking.id in tables.requests.open
         or (booking.id in tables.bookings.to_reprice and booking.status in LIVE)

@@ -28,18 +28,18 @@ _WORDS: dict[Language, _Words] = {
         subject="Leavers whose desks will be freed: {count}",
         opening="These people's memberships have ended, and their accounts are blocked. Seven days after the block, "
         "their desk bookings after the last day are cancelled and refunded, and their fixed desks end.",
-        leaver="last day {day}; desk bookings: {bookings}, fixed desks: {desks}",
+        leaver="last day {day}; desk bookings: {bookings}, fixed desks: {desks}, meetings: {meetings}",
         if_wrong="If somebody has not left, unblock the account within those days, and nothing is lost.",
-        meetings="Their meetings stay. Hand them over or cancel them on the person's page.",
+        meetings="Their later meetings stay, and may be invoiced. Hand them over or cancel them on the person's page.",
         open_people="Open People",
     ),
     "ru": _Words(
         subject="Ушедшие, чьи места освободятся: {count}",
         opening="У этих людей прошёл последний день, и их аккаунты заблокированы. Через семь дней после блокировки "
         "их брони мест после последнего дня будут отменены с возвратом, а закреплённые места освободятся.",
-        leaver="последний день — {day}; броней мест: {bookings}, закреплённых мест: {desks}",
+        leaver="последний день — {day}; броней мест: {bookings}, закреплённых мест: {desks}, встреч: {meetings}",
         if_wrong="Если человек не ушёл, разблокируйте аккаунт за эти дни, и ничего не пропадёт.",
-        meetings="Их встречи остаются. Передайте или отмените их на странице человека.",
+        meetings="Их встречи после последнего дня остаются и могут попасть в счёт. Передайте или отмените их на странице человека.",
         open_people="Открыть список людей",
     ),
 }
@@ -68,5 +68,6 @@ def _fact(state: State, language: Language, departure: Departure) -> Fact:
         day=localization.day(language, date.fromordinal(departure.last_day)),
         bookings=len(desks.bookings_after(state, user.id, departure.last_day)),
         desks=len(desks.fixed_desks_after(state, user.id, departure.last_day)),
+        meetings=len(desks.meetings_after(state, user.id, departure.last_day)),
     )
     return Fact(plain(user.display_name or user.login), text)

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.departures.model import Departure, LastDaySet
 from deskraft.statemachine.booking.assignments.model import Assignment
+from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.passes.plans import date_at, westernmost_zone
 from deskraft.statemachine.record import CELL_MS
@@ -56,8 +57,24 @@ def is_desk_after(tables: Tables, booking: Booking, last_day: int) -> bool:
     return is_later and not tables.spaces.is_room(booking.space_id, booking.seat_id)
 
 
+def stays_charged(tables: Tables, booking: Booking) -> bool:
+    """Return whether a last day spares a later desk booking, because the leaver checked in."""
+    return tables.version >= gates.LEAVERS_USED_DESK_STAYS and is_checked_in(tables, booking)
+
+
+def is_day_used(tables: Tables, user_id: str, space_id: str, day: int) -> bool:
+    """Return whether a desk day, which several bookings may share, pays for one that stays charged."""
+    booking_ids = tables.passes.paid_days.get((user_id, space_id, day), ())
+    return any(stays_charged(tables, tables.bookings.by_id[booking_id]) for booking_id in booking_ids)
+
+
 def is_held(tables: Tables, booking: Booking) -> bool:
     """Return whether a booking is a blocked leaver's, and is cancelled unless an unblock comes first."""
+    return is_leavers_later_desk(tables, booking) and not stays_charged(tables, booking)
+
+
+def is_leavers_later_desk(tables: Tables, booking: Booking) -> bool:
+    """Return whether a booking is for a desk after the last day of a leaver whose desks are not freed yet."""
     departures = tables.departures
     if booking.user_id not in departures.holding:
         return False

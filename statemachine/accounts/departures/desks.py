@@ -1,6 +1,6 @@
 """Frees a leaver's desks as of the last day, so that nothing after that day is charged, counted or invoiced.
 
-Meetings stay, for a hand-over.
+Meetings stay, for a hand-over. So does a desk at which the leaver checked in, because it was used.
 """
 
 from msgspec.structs import replace
@@ -22,16 +22,28 @@ BOOKING_WORK = 4  # Work units for examining one booking.
 
 
 def bookings_after(tables: Tables, user_id: str, last_day: int) -> list[Booking]:
-    """Return the user's live desk bookings after a date.
+    """Return the user's live desk bookings that a last day would free."""
+    return [booking for booking in _live_bookings(tables, user_id) if _is_freed(tables, booking, last_day)]
 
-    This scans all the user's bookings, so only reads call it.
-    """
-    bookings = map(tables.bookings.by_id.__getitem__, tables.bookings.by_user.get(user_id, ()))
+
+def meetings_after(tables: Tables, user_id: str, last_day: int) -> list[Booking]:
+    """Return the user's live room bookings that begin after a date."""
     return [
         booking
-        for booking in bookings
-        if booking.status in LIVE and dates.is_desk_after(tables, booking, last_day)
+        for booking in _live_bookings(tables, user_id)
+        if tables.spaces.is_room(booking.space_id, booking.seat_id)
+        and booking.start_cell >= dates.end_cell(tables, booking.space_id, last_day)
     ]
+
+
+def _live_bookings(tables: Tables, user_id: str) -> list[Booking]:
+    """Scan all the user's bookings. This is not metered, so only reads may call it."""
+    bookings = map(tables.bookings.by_id.__getitem__, tables.bookings.by_user.get(user_id, ()))
+    return [booking for booking in bookings if booking.status in LIVE]
+
+
+def _is_freed(tables: Tables, booking: Booking, last_day: int) -> bool:
+    return dates.is_desk_after(tables, booking, last_day) and not dates.stays_charged(tables, booking)
 
 
 def fixed_desks_after(tables: Tables, user_id: str, last_day: int) -> list[Assignment]:
@@ -65,7 +77,7 @@ def free(tables: Tables, context: ApplyContext, departure: Departure) -> None:
         unchecked -= 1
         context.work += BOOKING_WORK
         booking = tables.bookings.by_id[booking_ids[unchecked]]
-        if dates.is_desk_after(tables, booking, departure.last_day):
+        if _is_freed(tables, booking, departure.last_day):
             _annul(tables, context, booking, departure.last_day)
     if unchecked:
         tables.departures.put(replace(departure, stage="freeing-desks", unchecked=unchecked))

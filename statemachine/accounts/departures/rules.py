@@ -1,8 +1,8 @@
 """The rules for the end of a membership.
 
-An administrator or a staff list sets a *last day*. Nothing can be booked after it, and no plan renews after
-it. When the day ends, the account is blocked; after a list's date, a day later. A list that says that
-somebody has left blocks at once, and makes today the last day.
+An administrator or a staff list sets a *last day*. Nobody who may know it can book after it (`secrecy.py`),
+and no plan renews after it. When the day ends, the account is blocked; after a list's date, a day later. A
+list that says that somebody has left blocks at once, and makes today the last day.
 
 The leaver's desks are held for DESKS_HELD_MS after either block, because an outdated list can name the wrong
 people, and are then freed (`desks.py`). Unblocking clears the last day, which stops the timer, and gives

@@ -4,11 +4,11 @@ Passes, Month's end, the previews and a booking's terms all ask here.
 """
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import NamedTuple
 
-from deskraft.statemachine.accounts.departures.dates import is_held
+from deskraft.statemachine.accounts.departures.dates import is_day_used, is_held, stays_charged
 from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.booking.passes import advances, plans
 from deskraft.statemachine.booking.passes.model import AccountKey, Paid, PassAccount
@@ -58,6 +58,8 @@ def _split(tables: Tables, account: PassAccount, advanced: Counter[int]) -> Debt
     promised = _promised(tables, account, advanced)
     unpaid = advanced - promised
     freed = Counter({day: unpaid[day] for day in unpaid if _will_be_freed(tables, account.key, day)})
+    if freed:
+        freed &= advanced - _by_date(_used(tables, account))
     has_left = account.key.user_id in tables.departures.holding
     return Debts(promised if has_left else promised + freed, unpaid - freed)
 
@@ -90,14 +92,18 @@ def _will_be_freed(tables: Tables, key: AccountKey, day: int) -> bool:
 
 def _coming_refunds(tables: Tables, account: PassAccount) -> Counter[int]:
     """Return, by date, what bookings have drawn on the account that will be refunded."""
+    return _by_date(chain(_waived(tables, account), _held(tables, account)))
+
+
+def _by_date(draws: Iterable[_Draw]) -> Counter[int]:
     charges: dict[object, Paid] = {}
-    for booking_id, position, paid in chain(_waived(tables, account), _held(tables, account)):
+    for booking_id, position, paid in draws:
         # Several bookings may share the line of a desk day.
         charges[paid.line if is_per_date(paid.key.unit) else (booking_id, position)] = paid
-    refunds: Counter[int] = Counter()
+    amounts: Counter[int] = Counter()
     for paid in charges.values():
-        refunds[paid.day] += paid.lot.amount
-    return refunds
+        amounts[paid.day] += paid.lot.amount
+    return amounts
 
 
 def _waived(tables: Tables, account: PassAccount) -> Iterator[_Draw]:
@@ -121,8 +127,20 @@ def _held(tables: Tables, account: PassAccount) -> Iterator[_Draw]:
     for user_id in tables.departures.holding if account.key.group_id else ():
         for booking_id in tables.passes.payments_of.get(user_id, ()):
             for draw in _draws(tables, account, booking_id):
-                if is_held(tables, tables.bookings.by_id[booking_id]):
+                paid = draw.paid
+                is_shared = is_per_date(paid.key.unit) and is_day_used(
+                    tables, user_id, paid.space_id, paid.day
+                )
+                if is_held(tables, tables.bookings.by_id[booking_id]) and not is_shared:
                     yield draw
+
+
+def _used(tables: Tables, account: PassAccount) -> Iterator[_Draw]:
+    """Yield the draws on a leaver's own account that stay, because the leaver checked in."""
+    for booking_id in tables.passes.payments_of.get(account.key.user_id, ()):
+        for draw in _draws(tables, account, booking_id):
+            if stays_charged(tables, tables.bookings.by_id[booking_id]):
+                yield draw
 
 
 def _draws(tables: Tables, account: PassAccount, booking_id: str) -> Iterator[_Draw]:

@@ -86,7 +86,11 @@ async def test_leaver_is_blocked_when_the_day_ends_and_loses_desks_seven_days_la
     assert await standing(office) == (True, office.day(1))
     inbox = await office.get("/api/v1/me/inbox", office.admin)
     assert [item["type"] for item in inbox["items"]] == ["deskraft.user.leavers-blocked"]
-    assert leavers_blocked(office.state, "en").facts[0].value.endswith("desk bookings: 2, fixed desks: 1")
+    assert (
+        leavers_blocked(office.state, "en")
+        .facts[0]
+        .value.endswith("desk bookings: 2, fixed desks: 1, meetings: 1")
+    )
     assert [
         each["login"] for each in (await office.get(f"{USERS}?holds_desks=yes", office.admin))["items"]
     ] == ["alice"]

@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.support.imports import assert_valid_state
 from tests.api.support.invoices import PLAN, balances, billed
-from tests.api.support.leavers import open_office
+from tests.api.support.leavers import LeaverOffice, open_office
 from tests.api.support.passes import ROOM, change_space
 from tests.api.support.paths import GROUPS, HQ, PASSES, USERS
 
@@ -27,7 +27,7 @@ async def reports(office, first, last):
 def figures(people, occupancy, bookings):
     """Return the rows' logins, the charged days, and the booked minutes by two reports."""
     return (
-        [row["user"]["login"] for row in people["rows"]],
+        [row["user"]["login"] for row in people["rows"] if row["user"]],
         people["total"]["charged_days"],
         sum(row["taken_minutes"] for row in occupancy["rows"]),
         bookings["total"]["minutes"],
@@ -176,3 +176,34 @@ async def test_deleting_a_blocked_subscriber_sells_no_month(office, action, body
     await office.go_to(15, 12)
     assert (await office.node.delete(office.person, office.admin)).ok
     assert (await reports(office, -1, 60))[0]["total"]["plan_days"] == 4
+
+
+@pytest.mark.parametrize("payer", ["pack", "plan", "group's plan"])
+@pytest.mark.parametrize("by_hour", [False, True])
+async def test_desk_at_which_a_leaver_checked_in_on_the_extra_day_stays_charged(node, payer, by_hour):
+    """The plan does not renew for the extra day, unless it is the group's. Its own draw is then invoiced."""
+    office = LeaverOffice(node)
+    await office.open()
+    unit = "desk_hour" if by_hour else "day"
+    await office.set(policy={"passes_required": True, "desks_by_hour": by_hour})
+    terms = (
+        {} if payer == "pack" else {"repeat": "monthly", "pays_for": "own-month", "renews_on": office.day(2)}
+    )
+    await office.grant(5, unit=unit, **terms, **({"group_id": "team"} if payer == "group's plan" else {}))
+    await office.send_list(leaves=1)
+    missed, used, later = await office.book(2, 8), await office.book(2, 12), await office.book(3)
+    await office.go_to(2, 12, 5)
+    await office.post(f"{used}/checkin", {}, office.alice)
+
+    seen = []
+    for days in 3, 9, 10, 20:
+        await office.go_to(days, 12)
+        people, occupancy, bookings = await reports(office, 2, 5)
+        seen.append((people["total"], figures(people, occupancy, bookings)))
+    total, (_, _, *minutes) = seen[0]
+    assert seen == [seen[0]] * 4
+    assert (total[f"charged_{unit}s"], minutes) == (1, [60, 60])
+    assert total.get(f"not_covered_{unit}s", 0) == (payer == "plan")
+    assert_valid_state(office.state)
+    statuses = [await office.status_of(booking) for booking in (missed, used, later)]
+    assert statuses == ["cancelled", "completed", "cancelled"]
