@@ -16,6 +16,7 @@ from deskraft.wire import (
     groups,
     mail_texts,
     people_report,
+    policies,
     problems,
     spaces,
     tables,
@@ -40,9 +41,9 @@ SeatField = spaces.SeatFieldView
 FloorPicture = spaces.FloorPictureView
 Hours = spaces.HoursView
 SpecialDays = spaces.SpecialDaysView
-Policy = spaces.PolicyView
+Policy = policies.PolicyView
 ZoneRules = spaces.ZoneRulesView
-Override = spaces.OverrideView
+Override = policies.OverrideView
 GroupPolicy = spaces.GroupPolicyView
 DayPart = spaces.DayPartView
 Outage = bookings.OutageView

@@ -22,7 +22,7 @@ from deskraft.statemachine.delivery.sinks.model import Letters, Sink
 from deskraft.statemachine.imports.model import Imported
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
-from deskraft.statemachine.spaces.spaces.model import Affected, Limit, Space, SpaceChange
+from deskraft.statemachine.spaces.spaces.model import Affected, Limit, QuotaCode, Space, SpaceChange
 
 Code = Literal[
     "ok",
@@ -164,9 +164,7 @@ Code = Literal[
     "room-gap",
     "too-many-meetings",
     "too-close",  # The gap to another booking of the user is too short.
-    "too-much-that-day",  # The user's daily quota of booked minutes is exceeded.
-    "too-much-that-week",
-    "too-much-that-month",
+    QuotaCode,
     "too-late-to-cancel",
     "too-late-to-book",
     "no-plan",  # The holder has no monthly plan of that unit.

@@ -13,6 +13,7 @@ from deskraft.statemachine.accounts.addresses import has_joined
 from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
+from deskraft.wire.policies import LIMIT_TRAITS
 from deskraft.wire.spaces import SetupView
 
 ROUTES = Routes()
@@ -43,15 +44,10 @@ def spaces_without_limits(state: State) -> list[str]:
     space_ids = []
     for space_id in state.spaces.by_id:
         rules = rules_of(state, space_id)
-        policy = rules.policy
-        counts = (
-            policy.live_bookings
-            or policy.daily_bookings
-            or policy.one_seat_at_a_time
-            or policy.one_seat_everywhere
+        is_limited = any(
+            getattr(rules.policy, name) for name, traits in LIMIT_TRAITS.items() if traits.stops_hoarding
         )
-        hours = policy.daily_minutes or policy.weekly_minutes or policy.monthly_minutes
-        if not (rules.retired or counts or hours or policy.approval_minutes):
+        if not (rules.retired or is_limited):
             space_ids.append(space_id)
     return space_ids
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from deskraft.client.cli import context, render, terminal
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Space
+from deskraft.wire.policies import LIMIT_REFUSALS
 
 Command = Callable[[Alternative], str]
 
@@ -26,15 +27,7 @@ _NEXT = {
     "waiting-not-found": "What you are waiting for: deskraft waitlist show",
     "reserved": "Other seats: deskraft seats{space} --date {date}",
     "group-in-use": "Change the rules first: deskraft space zone SPACE ZONE --everybody",
-    "too-many-live": "Cancel one first: deskraft history --when upcoming",
-    "too-many-that-day": "Cancel one first: deskraft history --when upcoming",
-    "seated-elsewhere": "Cancel or move that one: deskraft history --when upcoming",
-    "seated-in-another-space": "Cancel or move that one: deskraft history --when upcoming",
-    "too-close": "Your bookings: deskraft history --when upcoming",
-    "too-much-that-day": "Cancel one first: deskraft history --when upcoming",
-    "too-much-that-week": "Cancel one first: deskraft history --when upcoming",
-    "no-pass": "See your balance: deskraft passes show",
-    "too-much-that-month": "Cancel one first: deskraft history --when upcoming",
+    **{refusal.code: refusal.hint for refusal in LIMIT_REFUSALS if refusal.hint},
     "too-many-waiting": "Leave one first: deskraft waitlist show",
     "password-change-needed": "Choose your own password: deskraft password",
     "invitation-needed": "Where people confirm their address: deskraft invitation ask ADDRESS",

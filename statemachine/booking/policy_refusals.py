@@ -3,11 +3,12 @@
 The waitlist, the API's reference and the web page all derive their lists from `POLICY_REFUSALS`.
 """
 
-from typing import Literal
+from typing import Literal, get_args
 
 from msgspec import Struct
 
 from deskraft.statemachine.outcomes import Code
+from deskraft.statemachine.spaces.spaces.model import QuotaCode
 
 Cause = Literal["time", "length", "seat", "account", "other bookings"]
 
@@ -39,9 +40,9 @@ POLICY_REFUSALS: dict[Code, PolicyRefusal] = {
     "too-close": PolicyRefusal(cause="other bookings", may_wait=True, any_slot=True),
     "room-gap": PolicyRefusal(cause="seat", may_wait=True, any_slot=False),
     "too-late-to-book": PolicyRefusal(cause="time", may_wait=False, any_slot=False),
-    "too-much-that-day": PolicyRefusal(cause="other bookings", may_wait=True, any_slot=False),
-    "too-much-that-week": PolicyRefusal(cause="other bookings", may_wait=True, any_slot=False),
-    "too-much-that-month": PolicyRefusal(cause="other bookings", may_wait=True, any_slot=False),
+    **dict.fromkeys(
+        get_args(QuotaCode), PolicyRefusal(cause="other bookings", may_wait=True, any_slot=False)
+    ),
     "no-pass": PolicyRefusal(cause="account", may_wait=True, any_slot=False),
 }
 

@@ -27,12 +27,22 @@ from deskraft.statemachine.booking.policy_refusals import POLICY_REFUSALS, cause
 from deskraft.statemachine.spaces.spaces.model import Attribute
 from deskraft.statemachine.spaces.spaces.seat_fields import FieldKind
 from deskraft.wire import expiries, failures
-from deskraft.wire.spaces import FIRST_LIMITS, WEEKDAYS
+from deskraft.wire.policies import FIRST_LIMITS, LIMIT_TRAITS, LimitTraits, Number
+from deskraft.wire.spaces import WEEKDAYS
 
 NOTICE = "// Generated from the server's declarations by scripts/make_reference.py. Do not edit.\n\n"
 LINE_WIDTH = 110  # As in biome.json, so that the formatter leaves the modules unchanged.
 
-Facts = Mapping[str, int | Sequence[str] | Mapping[str, str | int]]
+Facts = Mapping[str, int | Sequence[str] | Mapping[str, object]]
+
+
+def _control(traits: LimitTraits) -> dict[str, object]:
+    """Return a limit's entry for the page, without the properties that are false."""
+    entry: dict[str, object] = {"rare": traits.is_rare, "spaceOnly": traits.is_for_space_only}
+    if isinstance(traits.control, Number):
+        entry |= {"units": traits.control.units, "usual": traits.control.usual}
+    return {key: value for key, value in entry.items() if value}
+
 
 _FOR_MEMBERS: Facts = {
     "ATTRIBUTES": get_args(Attribute),
@@ -70,6 +80,7 @@ _FOR_ADMINISTRATORS: Facts = {
     "FACTOR_POLICIES": get_args(RequiredOf),
     "FIELD_KINDS": get_args(FieldKind),
     "FIRST_LOG_INS": get_args(FirstLogIn),
+    "LIMIT_CONTROLS": {name: _control(traits) for name, traits in LIMIT_TRAITS.items()},
     "MAIL_PLACEHOLDERS": templates.NAMES,
     "MAX_CAPACITY": limits.MAX_ROOM_CAPACITY,
     "MAX_DAY_PARTS": limits.MAX_DAY_PARTS,
@@ -89,7 +100,7 @@ _FOR_ADMINISTRATORS: Facts = {
 }
 
 
-def _declaration(name: str, value: int | Sequence[str] | Mapping[str, str | int]) -> str:
+def _declaration(name: str, value: int | Sequence[str] | Mapping[str, object]) -> str:
     if isinstance(value, Mapping):
         return f"// biome-ignore format: generated\nexport const {name} = {json.dumps(value, ensure_ascii=False)};\n"
     line = f"export const {name} = {json.dumps(value)};\n"

@@ -16,7 +16,7 @@ from deskraft.statemachine.booking.policies import LimitViolation
 from deskraft.statemachine.booking.undo.model import UndoRecord
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MINUTES
-from deskraft.statemachine.spaces.spaces.model import Policy
+from deskraft.statemachine.spaces.spaces.model import COUNTED_PERIODS, Period, Policy
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -63,24 +63,21 @@ def check_limits(
 
 
 def _limits_in_force(policy: Policy, want: BookSeat, gained: list[Alternative]) -> Policy:
-    """Return the policy without the limits against which no gained time counts. A limit that is not named here counts all time."""
+    """Return the policy without the limits against which no gained time counts."""
     start, end = policies.range_of(want)
     gap = -(-policy.gap_minutes // CELL_MINUTES)
-    never = 0, 0
-    periods = {
-        "horizon_days": never,
-        "notice_minutes": never,
-        "longest_minutes": never,
-        "one_seat_at_a_time": (start, end),
-        "gap_minutes": (start - gap, end + gap),
-        "daily_bookings": decision.day_of(want),
-        "daily_minutes": decision.day_of(want),
-        "weekly_minutes": want.grid.week,
-        "monthly_minutes": want.grid.month,
+    periods: dict[Period, tuple[int, int]] = {
+        "never": (0, 0),
+        "booking": (start, end),
+        "booking and gap": (start - gap, end + gap),
+        "day": decision.day_of(want),
+        "week": want.grid.week,
+        "month": want.grid.month,
+        "always": (0, MAX_CELL),
     }
     limits = {}
-    for name in Policy.__struct_fields__:
-        if _any_during(gained, *periods.get(name, (0, MAX_CELL))):
+    for name, period in COUNTED_PERIODS.items():
+        if _any_during(gained, *periods[period]):
             limits[name] = getattr(policy, name)
     return Policy(**limits)
 

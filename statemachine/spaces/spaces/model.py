@@ -60,6 +60,27 @@ class Policy(Record, frozen=True):
 
 
 NO_POLICY = Policy()
+# The refusals of quotas. Each depends on the user's other bookings, and allows joining the waitlist.
+QuotaCode = Literal["too-much-that-day", "too-much-that-week", "too-much-that-month"]
+Period = Literal["never", "booking", "booking and gap", "day", "week", "month", "always"]
+# For each limit, the period around a booking in which the user's other bookings count against it.
+COUNTED_PERIODS: dict[str, Period] = {
+    "horizon_days": "never",
+    "longest_minutes": "never",
+    "live_bookings": "always",
+    "daily_bookings": "day",
+    "one_seat_at_a_time": "booking",
+    "cancel_cutoff_minutes": "always",
+    "gap_minutes": "booking and gap",
+    "daily_minutes": "day",
+    "weekly_minutes": "week",
+    "monthly_minutes": "month",
+    "one_seat_everywhere": "always",
+    "notice_minutes": "never",
+    "approval_minutes": "always",
+    "passes_required": "always",
+    "desks_by_hour": "always",
+}
 
 
 class SpecialDays(Record, frozen=True):

@@ -44,6 +44,8 @@ export const FIRST_LIMITS = {"horizon_days": 30, "live_bookings": 30};
 export const FACTOR_POLICIES = ["nobody", "admins", "staff", "everybody"];
 export const FIELD_KINDS = ["flag", "number", "choice"];
 export const FIRST_LOG_INS = ["by-registration", "create", "approve"];
+// biome-ignore format: generated
+export const LIMIT_CONTROLS = {"horizon_days": {"units": "days", "usual": 30}, "weekly_minutes": {"units": "time", "usual": 1200}, "live_bookings": {"units": "bookings", "usual": 10}, "longest_minutes": {"units": "time", "usual": 480}, "one_seat_at_a_time": {}, "approval_minutes": {"units": "longTime", "usual": 1440}, "passes_required": {}, "desks_by_hour": {}, "daily_minutes": {"rare": true, "units": "time", "usual": 480}, "monthly_minutes": {"rare": true, "units": "time", "usual": 4800}, "daily_bookings": {"rare": true, "units": "bookings", "usual": 2}, "notice_minutes": {"rare": true, "units": "longTime", "usual": 60}, "cancel_cutoff_minutes": {"rare": true, "units": "longTime", "usual": 60}, "gap_minutes": {"rare": true, "units": "longTime", "usual": 30}, "one_seat_everywhere": {"rare": true, "spaceOnly": true}};
 export const MAIL_PLACEHOLDERS = ["seat", "space", "when", "reason", "usual"];
 export const MAX_CAPACITY = 1000;
 export const MAX_DAY_PARTS = 10;

@@ -3,28 +3,19 @@
 
 import { el } from "../../lib/dom.js";
 import { folded, t } from "../../lib/forms.js";
+import { LIMIT_CONTROLS } from "./facts.js";
 import { numberSetting, sentenceText, switchSetting, UNITS } from "./sentences.js";
 
-const HOUR = 60;
-
-/** The fields of a booking policy, in display order. A field without `units` is an on/off switch. */
-export const LIMITS = {
-  horizon_days: { units: UNITS.days, usual: 30 },
-  weekly_minutes: { units: UNITS.time, usual: 20 * HOUR },
-  live_bookings: { units: UNITS.bookings, usual: 10 },
-  longest_minutes: { units: UNITS.time, usual: 8 * HOUR },
-  one_seat_at_a_time: {},
-  approval_minutes: { units: UNITS.longTime, usual: 24 * HOUR },
-  passes_required: {},
-  desks_by_hour: {},
-  daily_minutes: { units: UNITS.time, usual: 8 * HOUR, rare: true },
-  monthly_minutes: { units: UNITS.time, usual: 80 * HOUR, rare: true },
-  daily_bookings: { units: UNITS.bookings, usual: 2, rare: true },
-  notice_minutes: { units: UNITS.longTime, usual: HOUR, rare: true },
-  cancel_cutoff_minutes: { units: UNITS.longTime, usual: HOUR, rare: true },
-  gap_minutes: { units: UNITS.longTime, usual: 30, rare: true },
-  one_seat_everywhere: { rare: true, spaceOnly: true },
-};
+/**
+ * The fields of a booking policy, in display order. A field without `units` is an on/off switch.
+ * @type {Record<string, { units?: Record<string, number>, usual?: number, rare?: boolean, spaceOnly?: boolean }>}
+ */
+export const LIMITS = Object.fromEntries(
+  Object.entries(LIMIT_CONTROLS).map(([name, control]) => [
+    name,
+    "units" in control ? { ...control, units: UNITS[control.units] } : control,
+  ]),
+);
 
 /** Format one booking limit for display. */
 export function limitText(name, value) {
@@ -71,8 +62,8 @@ export function linkOneSeat(nodes, named, hasPaidZone) {
 
 /** Build the control for one field of a policy. */
 export function limitSetting(name, value) {
-  const limit = LIMITS[name];
-  if ("units" in limit) return numberSetting(name, value, limit);
+  const { units, usual } = LIMITS[name];
+  if (units) return numberSetting(name, value, { units, usual });
   return switchSetting(name, value, name === "desks_by_hour" ? t("desksByHourHint") : "");
 }
 

@@ -7,7 +7,7 @@ import click
 from deskraft.client.cli import completion, context, render
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
 from deskraft.client.cli.commands.spaces.seats import seat
-from deskraft.wire.spaces import FIRST_LIMITS
+from deskraft.wire.policies import FIRST_LIMITS
 lazy from deskraft.client.seat_lists import seat_names
 
 _space = click.argument("space_id", metavar="SPACE", type=completion.SPACE)

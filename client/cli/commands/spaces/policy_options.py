@@ -6,47 +6,37 @@ from typing import Any
 import click
 
 from deskraft.client.models import Override, Policy, PolicyWarning
+from deskraft.wire.policies import LIMIT_TRAITS, Switch
 
-_NUMBERS = {
-    "horizon-days": "How far ahead people can book.",
-    "notice-minutes": "How long before the start people have to book.",
-    "longest-minutes": "Longest booking.",
-    "live-bookings": "Upcoming bookings per person.",
-    "daily-bookings": "Bookings per person and day.",
-    "gap-minutes": "Break between bookings of one person.",
-    "daily-minutes": "Minutes per person and day.",
-    "weekly-minutes": "Minutes per person and week.",
-    "monthly-minutes": "Minutes per person and month.",
-    "cancel-cutoff-minutes": "How long before the start people can still cancel.",
-    "approval-minutes": "Require approval by staff, who have this long to answer.",
-}
+_OF_ANY_POLICY = [name for name, traits in LIMIT_TRAITS.items() if not traits.is_for_space_only]
+
+
+def _with_options[Command: Callable[..., Any]](command: Command, names: Iterable[str]) -> Command:
+    for name in reversed(list(names)):
+        traits = LIMIT_TRAITS[name]
+        flag = f"--{name.replace('_', '-')}"
+        if isinstance(traits.control, Switch):
+            option = click.option(f"{flag}/--{traits.control.off}", default=None, help=traits.help)
+        else:
+            option = click.option(flag, type=click.IntRange(0), help=traits.help)
+        command = option(command)
+    return command
 
 
 def limit_options[Command: Callable[..., Any]](command: Command) -> Command:
-    """Add an option for each booking limit to a command. An omitted option has the value None."""
-    for name, explanation in reversed(_NUMBERS.items()):
-        command = click.option(f"--{name}", type=click.IntRange(0), help=explanation)(command)
-    command = click.option(
-        "--desks-by-hour/--desks-by-day",
-        default=None,
-        help="Where passes are required, a desk costs desk hours, or a desk day.",
-    )(command)
-    command = click.option(
-        "--passes-required/--no-passes",
-        default=None,
-        help="Bookings spend passes. For a group or person, --no-passes is a flat rate.",
-    )(command)
-    return click.option(
-        "--one-seat-at-a-time/--many-seats-at-a-time",
-        default=None,
-        help="Forbid or allow overlapping bookings by one person.",
-    )(command)
+    """Add an option for each limit that every policy can set. An omitted option has the value None."""
+    return _with_options(command, _OF_ANY_POLICY)
+
+
+def space_limit_options[Command: Callable[..., Any]](command: Command) -> Command:
+    """Add an option for each limit of a space."""
+    return _with_options(command, LIMIT_TRAITS)
 
 
 inherit_option = click.option(
     "--inherit",
     multiple=True,
-    type=click.Choice([*_NUMBERS, "one-seat-at-a-time", "passes-required", "desks-by-hour"]),
+    type=click.Choice([name.replace("_", "-") for name in _OF_ANY_POLICY]),
     metavar="LIMIT",
     help="Inherit this limit again, such as weekly-minutes; can be repeated.",
 )
@@ -63,7 +53,7 @@ def limit_changes(limits: Mapping[str, int | None], inherit: Iterable[str]) -> d
 
 def format_override(limits: Override) -> str:
     """Format the limits that a group or user sets, also those that are turned off."""
-    names = [name for name in Policy.__struct_fields__ if name != "one_seat_everywhere"]
+    names = [name for name in Policy.__struct_fields__ if name in _OF_ANY_POLICY]
     own = {name: getattr(limits, name) for name in names if name not in limits.inherited}
     texts = [_limit_text(name, value) for name, value in own.items() if value]
     if turned_off := [name.replace("_", " ") for name, value in own.items() if not value]:
