@@ -322,7 +322,6 @@ class EventHub:
     ) -> bool:
         if stream.transport.is_closing():
             self._purge(stream)
-            stream.end()
             return False
         # Recheck authorization periodically, even on a busy stream that gets no heartbeats.
         if now - stream.checked_at >= HEARTBEAT_SECONDS:
@@ -378,6 +377,8 @@ class EventHub:
         stream.write(b": alive\n" + place_message(stream.place), now)
 
     def _purge(self, stream: Stream) -> None:
+        """End the stream's request, and free its place."""
+        stream.end()
         self._open.pop(stream, None)
         user_streams = self._by_user.get(stream.view.user_id)
         if user_streams is not None:

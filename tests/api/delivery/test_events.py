@@ -351,6 +351,17 @@ async def test_streams_over_user_or_node_limit_get_429(node: Node, monkeypatch: 
     del anybody
 
 
+async def test_closed_stream_that_makes_room_for_another_is_ended(node: Node) -> None:
+    streams, ann = streams_of(node), await node.user("ann")
+    streams.limit_per_user = 1
+    reader = await listen(node, ann)
+    (stream,) = streams
+    stream.transport.abort()
+    streams.admit(stream.view.user_id)
+    assert (len(streams), stream.ended.done()) == (0, True)
+    reader.answer.close()
+
+
 async def test_slow_reader_is_disconnected_without_blocking_others(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
