@@ -157,7 +157,8 @@ async def test_web_and_api_work_behind_proxy(tmp_path: Path, name: str) -> None:
         async with await request(people, "/api/v1/auth/register", {}, ACCOUNT) as answer:
             assert answer.status == 201
             assert "max-age" in answer.headers["Strict-Transport-Security"]
-        page = {"Origin": origin, "Deskraft-Page": "1"}
+        other_sites = "; ".join(f"site{number}={'v' * 3994}" for number in range(4))
+        page = {"Origin": origin, "Deskraft-Page": "1", "Cookie": other_sites}
         async with await request(people, "/api/v1/auth/browser", page | FORGED, ACCOUNT) as answer:
             assert answer.status == 200
             assert all("; Secure" in each for each in answer.headers.getall("Set-Cookie"))

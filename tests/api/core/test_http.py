@@ -164,6 +164,32 @@ async def test_unknown_path_is_404_and_unsupported_method_is_405(node: Node) -> 
     assert (answer.status, answer.headers["Allow"]) == (204, "POST, GET, HEAD, OPTIONS")
 
 
+def cookies_of_other_sites(count: int) -> dict[str, str]:
+    """Return a header with cookies of 4,000 bytes each."""
+    return {"Cookie": "; ".join(f"site{number}={'v' * 3994}" for number in range(count))}
+
+
+@pytest.mark.parametrize("path", ["/", "/api/v1/spaces"])
+async def test_16_kb_of_cookies_are_accepted(node: Node, path: str) -> None:
+    assert (await node.client.get(path, headers=cookies_of_other_sites(4))).status == 200
+
+
+@pytest.mark.parametrize(
+    ("path", "headers", "cause"),
+    [
+        ("/", cookies_of_other_sites(5), "cookies"),
+        ("/", {f"X-{number}": "1" for number in range(65)}, "64 headers"),
+        ("/" + "a" * 9000, {}, "address"),
+    ],
+    ids=["cookies", "headers", "address"],
+)
+async def test_oversized_request_is_refused_with_its_cause(
+    node: Node, path: str, headers: dict[str, str], cause: str
+) -> None:
+    problem = await expect_problem(await node.client.get(path, headers=headers), 400, "bad-request")
+    assert cause in problem["detail"]
+
+
 async def test_malformed_http_is_400_without_server_version(node: Node) -> None:
     port = node.client.port
     assert port is not None
