@@ -10,7 +10,7 @@ from typing import Any, Literal
 import click
 import msgspec
 
-from deskraft.client.cli import completion, context, terminal
+from deskraft.client.cli import completion, context, input_files, terminal
 from deskraft.client.cli.commands.accounts import personal_invitations
 from deskraft.client.cli.commands.imports import table_reading
 from deskraft.client.cli.commands.imports.import_progress import ProgressBar
@@ -129,7 +129,7 @@ def import_(
         raise click.UsageError("--add-only changes no account, so it excludes --sync and --adopt")
     if links_file is not None and not invite:
         raise click.UsageError("--links needs --invite")
-    data = table_reading.read_file(file)
+    data = input_files.read_table(file)
     options = table_reading.read_options(given)
     options = table_reading.with_saved_answers(options, answers_file)
 
@@ -318,7 +318,7 @@ def closures(space_id: str, file: Path, open_closed: bool, **terms: Any) -> None
     Example:
       deskraft space closures hq 2027.csv --if-affected keep
     """
-    data = table_reading.read_file(file)
+    data = input_files.read_table(file)
     options = table_reading.read_options(terms)
 
     async def questions(client: Client) -> list[LineView]:

@@ -172,14 +172,6 @@ def prompt_for_answers(
     return replace(options, answers=answers)
 
 
-def read_file(file: Path) -> bytes:
-    """Return a file's raw bytes, which the server decodes. Exit the process if the file cannot be read."""
-    try:
-        return file.read_bytes()
-    except OSError as error:
-        context.fail(f"{file}: cannot be read: {error.strerror}")
-
-
 def report(found: ImportView) -> None:
     """Print how a file was parsed, a preview of its first rows, and its warnings and errors."""
     if context.wants_json():

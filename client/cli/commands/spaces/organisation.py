@@ -4,7 +4,7 @@ from pathlib import Path
 
 import click
 
-from deskraft.client.cli import context, hints
+from deskraft.client.cli import context, hints, input_files
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.wire.cluster import SettingsView
 
@@ -33,7 +33,7 @@ def organisation(name: str | None, logo: Path | None, no_logo: bool, logo_has_na
     Example:
       deskraft organisation "Kanal Hub"
     """
-    content = None if logo is None else logo.read_bytes()
+    content = None if logo is None else input_files.read_logo(logo)
     if logo is not None and (no_logo or not content):
         raise click.UsageError("give --logo with an image, or --no-logo")
     changes_logo = no_logo or logo is not None or logo_has_name is not None

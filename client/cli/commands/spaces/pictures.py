@@ -4,7 +4,7 @@ from pathlib import Path
 
 import click
 
-from deskraft.client.cli import completion, context
+from deskraft.client.cli import completion, context, input_files
 from deskraft.client.cli.commands.spaces.consent import explain
 lazy from deskraft.client._async_client import Client
 
@@ -46,7 +46,7 @@ def picture(
     if (file is not None) + (save is not None) + remove != 1 or (file is None) != (units is None):
         raise click.UsageError("give a FILE with its --units, or --save, or --remove")
 
-    content = b"" if file is None else file.read_bytes()
+    content = b"" if file is None else input_files.read_plan(file)
 
     async def work(client: Client) -> bytes:
         if save is not None:
@@ -54,10 +54,7 @@ def picture(
         if units is None:
             await client.premises.remove_picture(space_id, floor=floor)
         else:
-            try:
-                await client.premises.set_picture(space_id, content, units=units, floor=floor)
-            except ValueError as error:
-                raise click.ClickException(f"{error}; the web page can make it smaller") from None
+            await client.premises.set_picture(space_id, content, units=units, floor=floor)
         return b""
 
     image = context.run(work, explain)
