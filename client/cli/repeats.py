@@ -15,6 +15,7 @@ lazy from deskraft.client.models import EarlierWrite
 lazy from deskraft.wire.bookings import WrittenBookingView
 
 _UNKNOWN_NAME = "deskraft.unknown_name"
+_REMOVES = "deskraft.removes"
 
 
 class AlreadyDone(Exception):  # noqa: N818 - This reports a success.
@@ -36,6 +37,11 @@ class CommandKeys:
     def __call__(self) -> str:
         self.made += 1
         return self.numbered(self.made)
+
+
+def note_removal() -> None:
+    """Record that the command removes or cancels its object, which a repeat therefore cannot find."""
+    click.get_current_context().meta[_REMOVES] = True
 
 
 def note_unknown_name() -> None:
@@ -65,13 +71,15 @@ async def earlier_booking(client: Client) -> WrittenBookingView | None:
 
 
 async def unless_done[T](client: Client, work: Callable[[Client], Awaitable[T]]) -> T:
-    """Run `work`. Raise `AlreadyDone` if it fails only because an earlier attempt has made its write."""
+    """Run `work`. Raise `AlreadyDone` if the command removes something, and an earlier attempt has done so."""
     try:
         return await work(client)
     except (Refused, click.ClickException) as error:
+        meta = click.get_current_context().meta
         is_sent = isinstance(error, Refused) and error.code == "key-reused"
-        if is_sent and not click.get_current_context().meta.get(_UNKNOWN_NAME):
-            raise  # The key belongs to another command.
+        is_missing = meta.get(_UNKNOWN_NAME) or (isinstance(error, Refused) and error.problem.status == 404)
+        if not (meta.get(_REMOVES) and is_missing):
+            raise
         write = await _earlier_write(client, ahead=0 if is_sent else 1)
         if write is not None and write.code == "ok":
             raise AlreadyDone from None

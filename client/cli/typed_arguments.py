@@ -216,6 +216,7 @@ async def booking_at(client: Client, seat: str, day: str, clock: str | None) -> 
     ]
     if not matches:
         when = f"{_on(day)} at {clock}" if clock else _on(day)
+        repeats.note_unknown_name()
         raise click.ClickException(f"you have no booking of {seat} {when}. Your bookings: deskraft history")
     if len(matches) > 1:
         lines = (f"\n  {booking.starts_at:%H:%M}  {booking.space_id}  {booking.id}" for booking in matches)

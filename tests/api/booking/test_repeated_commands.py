@@ -41,6 +41,7 @@ STORIES = {
         space seat set-many hq "Desk 1-2" --attribute monitor
         space seat retire hq A3
         space seat restore hq A3
+        space seat retire hq "Desk 2"
         space seat delete hq "Desk 3"
         group create founders Founders
         group add founders alice
@@ -50,6 +51,8 @@ STORIES = {
         space close hq 2026-12-24
         space open hq 2026-12-24
         space create roof --name Roof --timezone Europe/Berlin --seats R1,R2
+        space retire Roof
+        space restore roof
         space delete Roof
     """,
     "people": """
@@ -107,6 +110,26 @@ async def test_key_of_another_request_is_refused(run):
     other = await run("book any 2026-12-02 10:00 --space hq --key once")
     assert other.exit_code == 1
     assert "different request" in other.output
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "user block bbob",
+        "user promote bbob",
+        "group add founders bbob",
+        "book Nowhere 2026-12-01 10:00 --space hq",
+        "space rename Nowhere Roof",
+        "token revoke 1 --service nobody",
+        "cancel A1",  # Its object is not missing, but ambiguous.
+    ],
+)
+async def test_key_of_another_command_turns_no_mistake_into_success(run, line):
+    for day in (1, 2):
+        assert (await run(f"book A1 2026-12-0{day} 10:00 --space hq --key day{day}")).exit_code == 0
+    result = await run(f"{line} --key day1")
+    assert result.exit_code in (1, 2)
+    assert "Usage:" not in result.output or re.search("no service account|several", result.output)
 
 
 async def test_repeat_passes_over_seat_that_first_attempt_found_taken(node, run):

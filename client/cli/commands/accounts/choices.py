@@ -2,7 +2,7 @@
 
 import click
 
-from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli import completion, context, hints, render, repeats
 from deskraft.client.cli.commands.booking.bookings import wish_of
 from deskraft.client.cli.people import named
 lazy from deskraft.client._async_client import Client
@@ -130,6 +130,8 @@ async def _changed(
         if person := await named(client, before, text):
             excluded.add(person.id)
         elif "@" in text and text in remove:  # The address may be a blocked person's, whom no search finds.
+            repeats.note_removal()
+            repeats.note_unknown_name()
             logins = ", ".join(person.login for person in before) or "nobody"
             raise click.ClickException(f"{text} matches nobody on the list, which has: {logins}")
     return [*(person.login for person in before if person.id not in excluded), *add]

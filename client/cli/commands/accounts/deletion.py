@@ -38,7 +38,7 @@ def erase(yes: bool, sso: bool) -> None:
 @click.command()
 @click.argument("who", type=completion.USER)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
-@context.writing
+@context.removing
 def delete(who: str, yes: bool) -> None:
     """Delete the account of WHO permanently.
 

@@ -2,7 +2,7 @@
 
 import click
 
-from deskraft.client.cli import context, hints, render
+from deskraft.client.cli import context, hints, render, repeats
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.wire.accounts import ServiceAccountView
 
@@ -12,6 +12,7 @@ async def find_service(client: Client, who: str) -> ServiceAccountView:
     for account in await client.service_accounts():
         if who.casefold() in (account.id, account.login.casefold()):
             return account
+    repeats.note_unknown_name()
     raise click.UsageError(f"there is no service account {who}: see deskraft service list")
 
 
@@ -95,7 +96,7 @@ def list_services() -> None:
 
 @service.command()
 @click.argument("login")
-@context.writing
+@context.removing
 def remove(login: str) -> None:
     """Remove a service account. Its tokens end, and its own bookings are cancelled.
 

@@ -343,7 +343,7 @@ def _explain(
 @click.argument("date", type=completion.DATE, metavar="[DATE]", required=False)
 @click.argument("time", type=completion.TIME, metavar="[TIME]", required=False)
 @click.option("--reason", default="", help="The reason, shown in the booking's history.")
-@context.writing
+@context.removing
 def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> None:
     """Cancel a booking. The seat is free again at once.
 

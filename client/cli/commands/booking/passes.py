@@ -238,7 +238,7 @@ _adjustment(
 @_group
 @click.option("--unit", type=click.Choice(list(UNIT_NAMES)), required=True, help="The unit of the plan.")
 @click.option("--dry-run", is_flag=True, help="Only list the later bookings that the plan has paid for.")
-@context.writing
+@context.removing
 def stop_plan(login: str | None, group_id: str | None, unit: Any, dry_run: bool) -> None:
     """Stop a monthly plan, as staff. The current month's passes stay.
 

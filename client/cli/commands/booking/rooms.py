@@ -322,9 +322,11 @@ async def _listed_as(client: Client, bookings: Sequence[Booking], name: str) -> 
     """Return the one attendee of these bookings who has this name, address or login."""
     attendees = [attendee for booking in bookings for attendee in booking.attendees]
     matches = [attendee for attendee in attendees if name in (attendee.name, attendee.email)]
+    if not matches and (person := await named(client, await client.rooms.find_people(name), name)):
+        matches = [attendee for attendee in attendees if attendee.user_id == person.id]
     if not matches:
-        user_id = (await _member(client, name)).id
-        matches = [attendee for attendee in attendees if attendee.user_id == user_id]
+        repeats.note_removal()
+        repeats.note_unknown_name()
     if len({attendee.user_id or (attendee.email or "").lower() for attendee in matches}) != 1:
         raise click.UsageError(
             f"{name} is on the list more than once" if matches else f"{name} is not on the list"
@@ -368,7 +370,7 @@ def invitations() -> None:
 @room.command()
 @click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
 @click.option("--series", is_flag=True, help="Decline all remaining dates of a recurring meeting.")
-@context.writing
+@context.removing
 def decline(booking_id: str, series: bool) -> None:
     """Decline an invitation.
 

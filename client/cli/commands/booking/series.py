@@ -279,7 +279,7 @@ def series_show(series_id: str) -> None:
     help="Only this booking and the later ones.",
 )
 @click.option("--reason", default="", help="The reason, shown in the bookings' history.")
-@context.writing
+@context.removing
 def series_cancel(series_id: str, from_booking_id: str | None, reason: str) -> None:
     """Cancel the remaining bookings of SERIES.
 

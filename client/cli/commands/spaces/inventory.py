@@ -84,7 +84,7 @@ def set_many(
 @seat.command(name="delete")
 @_space
 @click.argument("seats", metavar="SEAT…", nargs=-1, required=True, type=completion.SEAT)
-@context.writing
+@context.removing
 def delete_seats(space_id: str, seats: tuple[str, ...]) -> None:
     """Delete seats that were never booked: all or none.
 
@@ -98,7 +98,7 @@ def delete_seats(space_id: str, seats: tuple[str, ...]) -> None:
 
 @click.command(name="delete")
 @_space
-@context.writing
+@context.removing
 def delete_space(space_id: str) -> None:
     """Delete a space that was never booked, with its seats and plan.
 

@@ -8,7 +8,7 @@ lazy from zoneinfo import ZoneInfo
 import click
 
 from deskraft.client.admin.admin_spaces import FieldValue, Premises, SpaceChange
-from deskraft.client.cli import completion, context
+from deskraft.client.cli import completion, context, repeats
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing, explain, show_change
 from deskraft.client.cli.commands.spaces.outages import seat_id_in
 from deskraft.client.models import Outage, Seat
@@ -190,6 +190,7 @@ def retire_seat(space_id: str, seat_id: str, **terms: Any) -> None:
     Example:
       deskraft space seat retire hq A1 --if-affected cancel --reason "the desk is broken"
     """
+    repeats.note_removal()
     carry_out(
         lambda premises, how: premises.revise_seat(space_id, seat_id, retired=True, **how),
         terms,
