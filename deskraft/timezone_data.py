@@ -11,6 +11,8 @@ lazy import zoneinfo
 lazy from importlib.metadata import version
 lazy from importlib.resources import files
 
+HOST_FOLDER = Path("/usr/share/zoneinfo")
+
 
 @cache
 def timezone_data() -> str:
@@ -53,16 +55,24 @@ def _bundled_version() -> str:
 
 
 def prefer_newer_timezone_data() -> None:
-    """Search the `tzdata` package first if the system's time zone database is older.
+    """Search the newest time zone database first: the host's, Python's own or the `tzdata` package.
 
     An explicit `PYTHONTZPATH` takes precedence. Call this at the start, which also reads `timezone_data`.
     """
-    if "PYTHONTZPATH" not in os.environ and "" < _installed_version() < _bundled_version():
-        zoneinfo.reset_tzpath([_bundled_folder(), *zoneinfo.TZPATH])
-        zoneinfo.ZoneInfo.clear_cache()
+    if "PYTHONTZPATH" not in os.environ:
+        # Some builds of Python, such as conda-forge's, search only their own folder.
+        if _version_in(HOST_FOLDER) > _installed_version():
+            _search_first(str(HOST_FOLDER))
+        if "" < _installed_version() < _bundled_version():
+            _search_first(_bundled_folder())
     timezone_data.cache_clear()
     timezone_release.cache_clear()
     timezone_data()
+
+
+def _search_first(folder: str) -> None:
+    zoneinfo.reset_tzpath([folder, *zoneinfo.TZPATH])
+    zoneinfo.ZoneInfo.clear_cache()
 
 
 def overridden_timezone(name: str) -> zoneinfo.ZoneInfo | None:

@@ -32,6 +32,7 @@ def test_newer_time_zone_database_is_used_unless_path_is_set(
     (tmp_path / "Asia").mkdir()
     for name in ("Asia/Tokyo", "Asia/Own"):
         (tmp_path / name).write_bytes((files("tzdata") / "zoneinfo" / "UTC").read_bytes())
+    monkeypatch.setattr("deskraft.timezone_data.HOST_FOLDER", tmp_path)
     monkeypatch.delenv("PYTHONTZPATH", raising=False)
     if explicit:
         monkeypatch.setenv("PYTHONTZPATH", str(tmp_path))
@@ -61,6 +62,29 @@ def test_version_stays_that_of_the_start_when_the_files_are_updated(
         prefer_newer_timezone_data()
         (tmp_path / "tzdata.zi").write_text("# version 2999b\n", encoding="utf-8")
         assert timezone_data() == "2999a"
+    finally:
+        zoneinfo.reset_tzpath(before)
+
+
+@pytest.mark.parametrize(
+    ("host", "explicit", "used"),
+    [("2999c", False, "2999c"), ("2999a", False, "2999b"), ("2999c", True, "2999b")],
+)
+def test_newer_data_of_the_host_is_used_by_a_python_that_has_its_own(
+    host: str, explicit: bool, used: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, release in (("host", host), ("python", "2999b")):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "tzdata.zi").write_text(f"# version {release}\n", encoding="utf-8")
+    monkeypatch.setattr("deskraft.timezone_data.HOST_FOLDER", tmp_path / "host")
+    monkeypatch.delenv("PYTHONTZPATH", raising=False)
+    if explicit:
+        monkeypatch.setenv("PYTHONTZPATH", str(tmp_path / "python"))
+    before = zoneinfo.TZPATH
+    zoneinfo.reset_tzpath([tmp_path / "python"])
+    try:
+        prefer_newer_timezone_data()
+        assert timezone_data() == used
     finally:
         zoneinfo.reset_tzpath(before)
 

@@ -237,6 +237,7 @@ def upgrade(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callabl
     (tmp_path / "tzdata.zi").write_text("# version 2011a\n", encoding="utf-8")
     (tmp_path / "Europe").mkdir()
     (tmp_path / "Europe/Moscow").write_bytes((files("tzdata") / "zoneinfo/Africa/Maputo").read_bytes())
+    monkeypatch.setattr("deskraft.timezone_data.HOST_FOLDER", tmp_path)
     monkeypatch.delenv("PYTHONTZPATH", raising=False)
     before = zoneinfo.TZPATH
 
