@@ -35,6 +35,11 @@ RWF_DSYNC: int = getattr(os, "RWF_DSYNC", 0)
 # `socket` lacks the constant if Python was built for an old glibc. The default is the value from linux/tcp.h.
 TCP_NOTSENT_LOWAT: int = getattr(socket, "TCP_NOTSENT_LOWAT", 25)
 POSIX_FADV_DONTNEED: int = getattr(os, "POSIX_FADV_DONTNEED", 0)
+HOST_CA_FILES = (
+    "/etc/ssl/certs/ca-certificates.crt",  # Debian, Ubuntu, Alpine and Arch
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  # Red Hat and Fedora
+    "/etc/ssl/ca-bundle.pem",  # SUSE
+)
 PR_SET_PDEATHSIG = 1  # From linux/prctl.h.
 MACOS_OPEN_MAX = 10_240  # From Apple's sys/syslimits.h.
 UNLIMITED = 1 << 60
@@ -184,3 +189,18 @@ def chmod_advice(path: Path, mode: str) -> str:
 def shell_word(word: str | Path) -> str:
     """Quote a word of a printed command for the system's shell, if it needs quotes."""
     return shlex.quote(str(word)) if IS_UNIX else subprocess.list2cmdline([word])
+
+
+def trust_host_authorities() -> None:
+    """Make this process trust the host's certificate authorities, unless a variable names others.
+
+    Some builds of Python, such as conda-forge's, read only a list in their own folder. Call this before
+    aiohttp is imported, because its import loads the authorities.
+    """
+    bundle = next(filter(os.path.isfile, HOST_CA_FILES), None)
+    if bundle is None or "SSL_CERT_FILE" in os.environ or "SSL_CERT_DIR" in os.environ:
+        return
+    os.environ["SSL_CERT_FILE"] = bundle
+    os.environ["SSL_CERT_DIR"] = os.path.dirname(bundle)
+    # The exporter of traces has a list of its own.
+    os.environ.setdefault("OTEL_EXPORTER_OTLP_CERTIFICATE", os.environ.get("REQUESTS_CA_BUNDLE") or bundle)

@@ -19,7 +19,9 @@ class Shell:
             "COLUMNS": "120",
         }
 
-    def __call__(self, *arguments: str, typed: str | None = None, **environment: str | None) -> Result:
+    def __call__(
+        self, *arguments: str, typed: str | bytes | None = None, **environment: str | None
+    ) -> Result:
         merged = {**self._environment, **environment}
         return CliRunner().invoke(main, arguments, input=typed, env=merged, catch_exceptions=False)
 
