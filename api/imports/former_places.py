@@ -6,6 +6,7 @@ bookings finds those of guests, for which the state has no index.
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
+from operator import attrgetter
 
 from msgspec.structs import replace
 
@@ -89,7 +90,10 @@ class EndedDesks:
         self._now_ms = now_ms
 
     def has(self, row: Row, new: NewAssignment) -> bool:
-        """Return whether the row names a stored fixed desk that was ended or shortened."""
+        """Return whether the row names a fixed desk that was ended or shortened, even before it began."""
+        terms = attrgetter("space_id", "seat_id", "first_day", "weekdays")
+        if terms(new) in map(terms, self._state.past.withdrawn_desks.of(new.user_id)):
+            return True
         store = self._state.assignments
         of_seat = store.of_seat(new.space_id, new.seat_id)
         return any(

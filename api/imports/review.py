@@ -7,7 +7,7 @@ trimmed as it grows.
 import asyncio
 import os
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from datetime import datetime
 from itertools import chain
 from operator import attrgetter
@@ -94,6 +94,7 @@ class Entry(msgspec.Struct, gc=False):
     action: str = ADDED
     meeting: ImportedMeeting | None = None
     is_paid: bool = False
+    other_hours: Container[tuple[int, int]] = ()  # See `Row`.
 
 
 def fits_one_entry(command: ImportCommand | ImportAssignments) -> bool:
@@ -229,10 +230,15 @@ class Review:
                     entry.action = CHANGED_SINCE
 
     def _past_overlapping(self, stored: Booking) -> Iterator[tuple[Entry, PastBooking]]:
+        """Yield the past rows that overlap a booking. A whole day takes its times, if the date had those."""
         seat = seat_name(stored.space_id, stored.seat_id)
         for entry in self._overlapping(seat, stored.start_cell, stored.end_cell):
-            if isinstance(entry.item, PastBooking):
-                yield entry, entry.item
+            past = entry.item
+            if not isinstance(past, PastBooking):
+                continue
+            if (stored.start_cell, stored.end_cell) in entry.other_hours:
+                past = msgspec.structs.replace(past, start_cell=stored.start_cell, end_cell=stored.end_cell)
+            yield entry, past
 
     async def finish(self) -> None:
         """Add the past bookings to the counts and the report, now that their results are final."""
@@ -434,7 +440,7 @@ class Review:
                 return
             past, is_there = planned
             action = UNCHANGED if is_there else past_bookings.refusal_of(state, now_ms, past) or ADDED
-            entry = Entry(row.line, past, past.start_cell, past.end_cell, action)
+            entry = Entry(row.line, past, past.start_cell, past.end_cell, action, other_hours=row.other_hours)
             if action == ADDED and past_bookings.keeps_attendees(state, past, now_ms):
                 is_room = state.spaces.is_room(past.space_id, past.seat_id)
                 entry.meeting = attendees.read(

@@ -18,7 +18,7 @@ from deskraft.api.imports.reader.times import parse, split_range
 from deskraft.api.imports.reader.vocabulary import meaning
 from deskraft.statemachine.booking.past.recording import opening_of
 from deskraft.statemachine.record import CELL_MINUTES, CELLS_PER_DAY
-from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.statemachine.spaces.spaces.model import Space, Timetable, hours_on
 from deskraft.statemachine.state import State
 
 # Days covered by one imported booking row without times. More cause the line error booking-too-long.
@@ -87,22 +87,28 @@ def rows_of(
     rows = []
     for days, (start_cell, slots) in enumerate(windows):
         cells = start_cell, start_cell + slots * space.slot_cells
-        if others := _weekly_hours(state, space, first + timedelta(days)) - {cells}:
+        if others := _known_hours(state, space, first + timedelta(days)) - {cells}:
             cells = next((hours for hours in (cells, *sorted(others)) if was_booked(*hours)), cells)
         if cells[0] < cells[1]:
             starts, ends = (instant_of_cell(cell, zone).isoformat() for cell in cells)
-            rows.append(replace(row, cells={**rest, "starts": starts, "ends": ends}))
+            rows.append(replace(row, cells={**rest, "starts": starts, "ends": ends}, other_hours=others))
     if not rows:
         raise row.error("date" if row.get("date") else "starts", "closed", KINDS["closed"].title)
     return rows
 
 
-def _weekly_hours(state: State, space: Space, day: date) -> set[tuple[int, int]]:
-    """Return the first and the end cell of a date under each weekly timetable that the space has had."""
-    openings = [row.opening for row in state.past.openings.of(space.id)]
+def _known_hours(state: State, space: Space, day: date) -> set[tuple[int, int]]:
+    """Return the first and the end cell of a date under all weekly and special hours that it has had."""
+    rows = (*state.past.openings.of(space.id), *state.past.replaced_openings.of(space.id))
+    openings = [row.opening for row in rows]
     openings.append(opening_of(space, state.spaces.rules.get(space.id)))
+    known = set()
+    for opening in openings:
+        weekly = opening.week[day.weekday()]
+        special = hours_on(Timetable((), opening.special_days, ()), weekly, day.toordinal())
+        known |= {(weekly, opening.slot_minutes), (special, opening.slot_minutes)}
     ranges = set()
-    for hours, slot_minutes in {(opening.week[day.weekday()], opening.slot_minutes) for opening in openings}:
+    for hours, slot_minutes in known:
         start_cell, end_cell = open_cells(space.timezone, hours, day)
         ranges.add((start_cell, end_cell - (end_cell - start_cell) % (slot_minutes // CELL_MINUTES)))
     return ranges

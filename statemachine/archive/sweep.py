@@ -14,6 +14,7 @@ from deskraft.statemachine.accounts.departures.dates import is_leavers_later_des
 from deskraft.statemachine.accounts.users.model import GUEST, NOBODY
 from deskraft.statemachine.archive.rows import Facts, Personal, Row
 from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS, rooms_key
+from deskraft.statemachine.booking.assignments import withdrawals
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.passes.retention import purge_places
@@ -216,6 +217,7 @@ def _finish(tables: Tables) -> None:
     )
     for space_id, cell in cutoffs.items():
         tables.assignments.purge_holders_before(space_id, cell)
+    withdrawals.purge_before(tables, cutoffs)
     risen = {space_id: cell for space_id, cell in cutoffs.items() if cell > archive.cutoffs.get(space_id, 0)}
     if risen and archive.mark.rows:
         archive.cutoffs.update(risen)

@@ -71,6 +71,7 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.spaces.pictures import renamed_floors
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, seat_name
 from deskraft.statemachine.spaces.spaces.rules import (
@@ -422,6 +423,8 @@ def _put_seats(
     space = replace(before, seats=listed, revision=context.revision)
     record_losses(tables, context.now_ms, space_id, {details.seat_id for details in seats})
     tables.note_new_seats(space_id, (details.seat_id for details in seats))
+    if tables.version >= gates.PICTURE_FOLLOWS_FLOOR:
+        renamed_floors.follow_seats(tables, context, before, seats, actor_id)
     tables.put_space(space)
     tables.spaces.put_rules(renamed(rules_of(tables, space_id), part.renaming))
     for details in seats:

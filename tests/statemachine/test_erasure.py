@@ -24,7 +24,7 @@ from deskraft.statemachine.booking.assignments.model import NO_END, NewAssignmen
 from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Due, Lot, Payment
-from deskraft.statemachine.booking.past.model import PastTerms, Terms
+from deskraft.statemachine.booking.past.model import PastTerms, Terms, WithdrawnDesk
 from deskraft.statemachine.booking.rooms import notices
 from deskraft.statemachine.booking.rooms.model import Attendee, Meeting
 from deskraft.statemachine.booking.series.model import BookSeries
@@ -124,6 +124,8 @@ def _add_rows(world: World) -> None:
     if state.version >= SINCE["PastTerms"]:
         state.past.terms.add(PastTerms(1, ID, 1, 2, Terms(own=(("hq", False),))))
         state.past.terms_since[ID] = 2
+    if state.version >= SINCE["WithdrawnDesk"]:
+        state.past.withdrawn_desks.add(WithdrawnDesk(1, ID, "hq", "A5", 740_000, 1, 2))
     if state.version >= SINCE["HeldRow"]:
         state.held_rows.put(HeldRow("row", "question", 2, f"{MARK}@new.example", (ID, "bob"), (ID,)))
     state.sso.put_identity(LinkedIdentity(PROVIDER.id, f"{MARK}-subject", ID, now_ms))

@@ -5,7 +5,7 @@ Both take time linear in the file size and may run in a thread. An error in one 
 
 import re
 import unicodedata
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import partial
@@ -99,6 +99,8 @@ class Row:
     fault: LineError | None = None
     metadata: dict[str, str] = field(default_factory=dict)
     ignored: dict[int, str] = field(default_factory=dict)
+    # For a booking of a whole day: the first and the end cell under the other hours that its date has had.
+    other_hours: Container[tuple[int, int]] = ()
 
     def check(self) -> None:
         """Raise `LineError` if the row is malformed."""

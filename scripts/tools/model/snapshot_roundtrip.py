@@ -121,7 +121,15 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "waitlist.queues": _queues,
     **{
         f"past.{name}": attrgetter(f"past.{name}.rows", f"past.{name}._by_subject")
-        for name in ("terms", "pricings", "openings", "seats", "zones")
+        for name in (
+            "terms",
+            "pricings",
+            "openings",
+            "seats",
+            "zones",
+            "replaced_openings",
+            "withdrawn_desks",
+        )
     },
     "past.priced_in": attrgetter("past.priced_in"),  # Order is ignored, because rules only take a minimum.
     "assignments.by_space": lambda state: {key: list(ids) for key, ids in state.assignments.by_space.items()},

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.departures import dates
 from deskraft.statemachine.accounts.departures.model import Departure
-from deskraft.statemachine.booking.assignments import days, ending
+from deskraft.statemachine.booking.assignments import days, ending, withdrawals
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.cancellation import annul
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
@@ -118,7 +118,7 @@ def _end_fixed_desk(tables: Tables, context: ApplyContext, desk: Assignment, las
         desk, until_cell=min(desk.until_cell, context.now_ms // CELL_MS), revision=context.revision
     )
     if desk.first_day > last_day:
-        store.drop(desk)
+        withdrawals.withdraw(tables, desk)
     else:
         ended = replace(ended, last_day=last_day, released=days.within(desk.released, 0, last_day))
         store.put(ended)

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.assignments import withdrawals
 from deskraft.statemachine.booking.assignments.days import within
 from deskraft.statemachine.booking.assignments.model import (
     Assignment,
@@ -46,7 +47,7 @@ def end_now(tables: Tables, context: ApplyContext, assignment: Assignment, actor
     today = store.today(assignment.space_id, context.now_ms)
     ended = replace(assignment, until_cell=cell, revision=context.revision)
     if assignment.first_day > today:
-        store.drop(assignment)
+        withdrawals.withdraw(tables, assignment)
     else:
         ended = replace(ended, last_day=today)
         store.put(ended)
@@ -58,7 +59,7 @@ def end_on(
 ) -> int:
     """Move an assignment's last date earlier, and return the event's position. One without a date is deleted."""
     if assignment.first_day > last_day:
-        tables.assignments.drop(assignment)
+        withdrawals.withdraw(tables, assignment)
         ended = replace(assignment, until_cell=context.now_ms // CELL_MS, revision=context.revision)
         return announce(tables, context, "ended", ended, actor_id)
     released = within(assignment.released, 0, last_day)
@@ -138,6 +139,7 @@ def has_current(tables: Tables, user_id: str) -> bool:
 def purge_holder(tables: Tables, context: ApplyContext, user_id: str) -> None:
     """Anonymise all assignments of an erased user, and end those that are not over."""
     store = tables.assignments
+    withdrawals.purge_holder(tables, user_id)
     ended: dict[str, list[Assignment]] = {}
     for assignment in desks_in_order(tables, user_id):
         context.work += ROW_WORK

@@ -6,7 +6,7 @@ from hashlib import blake2s
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking.assignments import days, ending
+from deskraft.statemachine.booking.assignments import days, ending, withdrawals
 from deskraft.statemachine.booking.assignments.model import NO_END, Assignment
 from deskraft.statemachine.limits import MAX_ASSIGNMENTS, MAX_ASSIGNMENTS_PER_SPACE
 from deskraft.statemachine.record import CELL_MS
@@ -26,6 +26,8 @@ def hand_over(
         if tables.version >= gates.HAND_OVER_SPLITS_DESK and _has_past(tables, desk, context.now_ms):
             successor = _split(tables, context, desk, actor_id)
             added[desk.space_id] += 1
+        else:
+            withdrawals.remember(tables, desk)
         successor = replace(successor, user_id=to_id, revision=context.revision)
         store.put(successor)
         ending.announce(tables, context, "created", successor, actor_id)

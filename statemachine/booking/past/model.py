@@ -110,3 +110,15 @@ class PastSeat(Record, frozen=True):
     until_cell: int
     state: SeatState | None
     label: str = ""
+
+
+class WithdrawnDesk(Record, frozen=True):
+    """A fixed desk that its holder lost at `until_cell`, before it had a past. Only imports read it."""
+
+    number: int
+    user_id: str
+    space_id: str
+    seat_id: str
+    first_day: int
+    weekdays: int
+    until_cell: int

@@ -28,7 +28,7 @@ from deskraft.statemachine.booking.past.model import (
     Terms,
 )
 from deskraft.statemachine.booking.past.store import pricing_of
-from deskraft.statemachine.limits import PAST_SWEEP_STEP
+from deskraft.statemachine.limits import MAX_CELL, PAST_SWEEP_STEP
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, timetable_of
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules, SpecialDays
@@ -241,12 +241,26 @@ def _record_opening(tables: Tables, space_id: str, cell: int) -> None:
     before = opening_of(past.replaced.spaces.get(space_id, space), past.replaced.rules.get(space_id, rules))
     after = opening_of(space, rules)
     tables.meter.charge(ROW_WORK)
+    if before != after and tables.version >= gates.IMPORT_TRACES_KEPT:
+        _record_coming_hours(tables, space_id, before, after, cell)
     if before == after or since_cell == cell:
         return
     tables.meter.walk(len(before.special_days) + len(after.special_days))
     before = _opening_between(before, since_cell, cell)
     if before != _opening_between(after, since_cell, cell):
         past.openings.add(PastOpening(past.openings.next_number, space_id, cell, before))
+
+
+def _record_coming_hours(tables: Tables, space_id: str, before: Opening, after: Opening, cell: int) -> None:
+    """Store the hours that coming dates lose, by which an import finds their bookings of a whole day."""
+    tables.meter.charge(ROW_WORK + len(before.special_days) + len(after.special_days))
+    before = _opening_between(before, cell, MAX_CELL)
+    open_days = tuple(days for days in before.special_days if not days.hours.closed)
+    kept_days = set(_opening_between(after, cell, MAX_CELL).special_days)
+    has_same_week = (before.week, before.slot_minutes) == (after.week, after.slot_minutes)
+    if not (has_same_week and kept_days.issuperset(open_days)):
+        log = tables.past.replaced_openings
+        log.add(PastOpening(log.next_number, space_id, cell, replace(before, special_days=open_days)))
 
 
 def _opening_between(opening: Opening, since_cell: int, until_cell: int) -> Opening:

@@ -20,6 +20,7 @@ from deskraft.statemachine.booking.past.model import (
     PastTerms,
     PastZone,
     Pricing,
+    WithdrawnDesk,
 )
 from deskraft.statemachine.limits import MAX_PAST_ROWS, MAX_PAST_ROWS_EACH, MAX_PAST_SPACE_ROWS
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space, SpaceRules
@@ -70,7 +71,7 @@ class Replaced:
             records.clear()
 
 
-class Log[Row: (PastTerms, PastPricing, PastOpening, PastSeat, PastZone)]:
+class Log[Row: (PastTerms, PastPricing, PastOpening, PastSeat, PastZone, WithdrawnDesk)]:
     """Numbered rows, oldest first, with an index by subject. A full log evicts its oldest row."""
 
     def __init__(self, subject_of: Callable[[Row], Hashable], most: int) -> None:
@@ -161,6 +162,9 @@ class PastStore:
         self.openings = Log[PastOpening](attrgetter("space_id"), MAX_PAST_SPACE_ROWS)
         self.seats = Log[PastSeat](attrgetter("space_id", "seat_id"), MAX_PAST_ROWS)
         self.zones = Log[PastZone](attrgetter("space_id"), MAX_PAST_SPACE_ROWS)
+        # For a second import: the hours that coming dates have had, and the fixed desks that never began.
+        self.replaced_openings = Log[PastOpening](attrgetter("space_id"), MAX_PAST_SPACE_ROWS)
+        self.withdrawn_desks = Log[WithdrawnDesk](attrgetter("user_id"), MAX_PAST_SPACE_ROWS)
         self.terms_since: dict[str, int] = {}  # The cell of the last change of each user's terms.
         self.created: dict[str, int] = {}  # The cell in which each space was created, where that is known.
         self.swept = 0  # The number of the last terms that the running retention sweep has examined.

@@ -1,9 +1,22 @@
 """The snapshot tables of the earlier settings that reports need."""
 
 from deskraft.statemachine.accounts.users.model import ERASED
-from deskraft.statemachine.booking.past.model import PastOpening, PastPricing, PastSeat, PastTerms, PastZone
+from deskraft.statemachine.booking.past.model import (
+    PastOpening,
+    PastPricing,
+    PastSeat,
+    PastTerms,
+    PastZone,
+    WithdrawnDesk,
+)
 from deskraft.statemachine.snapshot.frames import require
-from deskraft.statemachine.snapshot.personal_data import NOT_PERSONAL, Erasure, NotExported, PersonalData
+from deskraft.statemachine.snapshot.personal_data import (
+    ACTS_ON_OTHERS,
+    NOT_PERSONAL,
+    Erasure,
+    NotExported,
+    PersonalData,
+)
 from deskraft.statemachine.snapshot.tables.registry import table
 from deskraft.statemachine.store.frozen_view import listed, one_by_one, pairs
 from deskraft.statemachine.store.tables import Tables
@@ -81,3 +94,26 @@ def _load_creation(tables: Tables, row: tuple[str, int]) -> None:
 def _load_zone(tables: Tables, row: PastZone) -> None:
     require(row.number >= tables.past.zones.next_number, "earlier time zones out of order")
     tables.past.zones.add(row)
+
+
+@table(
+    "replaced_openings",
+    PastOpening,
+    lambda tables, _: one_by_one(tables.past.replaced_openings.rows.values()),
+    NOT_PERSONAL,
+)
+def _load_replaced_opening(tables: Tables, row: PastOpening) -> None:
+    require(row.number >= tables.past.replaced_openings.next_number, "replaced opening times out of order")
+    tables.past.replaced_openings.add(row)
+
+
+@table(
+    "withdrawn_desks",
+    WithdrawnDesk,
+    lambda tables, _: listed(tables.past.withdrawn_desks.rows.values()),
+    PersonalData("fixed desks that were ended before they began", Erasure.DELETED, ACTS_ON_OTHERS),
+)
+def _load_withdrawn_desk(tables: Tables, row: WithdrawnDesk) -> None:
+    require(row.number >= tables.past.withdrawn_desks.next_number, "withdrawn fixed desks out of order")
+    require(row.user_id in tables.accounts.users, "withdrawn fixed desk of an unknown user")
+    tables.past.withdrawn_desks.add(row)

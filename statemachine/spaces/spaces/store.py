@@ -1,6 +1,8 @@
 """Storage for spaces and seats as configured by administrators. It contains no business rules; `occupancy.py` tracks booked time."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+
+from msgspec.structs import replace
 
 from deskraft.statemachine.booking.past.store import PastStore
 from deskraft.statemachine.spaces.kiosks.model import Kiosk
@@ -165,6 +167,12 @@ class SpaceStore:
             del self.pictures[space_id]
         self.drop_unused_parts(picture.parts)
         return True
+
+    def move_pictures(self, space_id: str, names: Mapping[str, str], revision: str) -> None:
+        """Give the images of these floors to the floors with the new names, all at once."""
+        self._changes.note(SPACES)
+        floors = self.pictures[space_id]
+        floors |= {new: replace(floors.pop(old), floor=new, revision=revision) for old, new in names.items()}
 
     def all_pictures(self) -> list[FloorPicture]:
         """Return the floor plan images of all spaces."""

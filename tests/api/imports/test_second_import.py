@@ -210,6 +210,31 @@ async def test_ended_fixed_desk_is_not_given_back(office, has_first_day, last_da
         assert (await upload(office, "assignments", table))["unchanged"] == 1
 
 
+@pytest.mark.parametrize("way", ["ended", "holder left", "handed over"])
+async def test_fixed_desk_that_never_began_is_not_given_back_or_shown(office, way):
+    table = f"seat,login,from\nA1,alice,{office.day(30)}\n"
+    await upload(office, "assignments", table)
+    (desk,) = (await office.get(DESKS, office.admin))["items"]
+    alice = f"{USERS}/{office.alice_id}"
+    if way == "holder left":
+        assert (await office.node.post(f"{alice}/last-day", {"last_day": office.day(0)}, office.admin)).ok
+        for days in (1, 8):  # The block comes first, and the desks are freed seven days later.
+            office.node.replica.advance(days * 24 * 3600)
+            office.admin = await office.node.admin()
+        assert (await office.node.post(f"{alice}/unblock", {}, office.admin)).ok
+    else:
+        if way == "handed over":
+            await office.post(f"{alice}/transfer", {"to": "bob"})
+        assert (await office.node.delete(f"{DESKS}/{desk['id']}", office.admin)).ok
+    assert skipped(await upload(office, "assignments", table)) == (0, 1)
+    assert await exported_rows(office.node, "what=assignments") == []
+    assert (await office.get(f"{DESKS}?when=past", office.admin))["items"] == []
+    corrected = table.replace(office.day(30), office.day(31))
+    assert skipped(await upload(office, "assignments", corrected, dry=True)) == (1, None)
+    assert skipped(await upload(office, "assignments", table, answers=AGAIN)) == (1, None)
+    assert (await upload(office, "assignments", table))["unchanged"] == 1
+
+
 async def test_later_period_of_an_ended_fixed_desk_is_added(office):
     await upload(office, "assignments", f"seat,login,until\nA1,alice,{office.day(1)}\n")
     await office.go_to(5, 9)
@@ -275,3 +300,31 @@ async def test_whole_day_row_finds_its_booking_after_the_hours_have_changed(offi
         await upload(office, "bookings", table, answers=AGAIN)
         (booking,) = (await office.get(f"{BOOKINGS}?status=confirmed"))["items"]
         assert (booking["starts_at"][11:16], booking["ends_at"][11:16]) == ("09:00", "15:00")
+
+
+@pytest.mark.parametrize("is_cancelled", [False, True])
+@pytest.mark.parametrize("change", [{"opens": "09:00", "closes": "14:00"}, {"usual": True}, {}])
+async def test_whole_day_row_finds_its_booking_after_special_hours_have_changed(office, change, is_cancelled):
+    await office.grant(5)
+    period = {"first": office.day(8), "last": office.day(10), "opens": "09:00", "closes": "15:00"}
+    await change_space(office, "/days", period)
+    table = f"seat,date,who\nA1,{office.day(9)},alice\n"
+    await upload(office, "bookings", table)
+    if is_cancelled:
+        (stored,) = await exported_rows(office.node, "what=bookings")
+        await office.post(f"{BOOKINGS}/{stored['id']}/cancel")
+    await change_space(office, "/days", {"first": office.day(9)} | change)
+    expected = ((0, 1), 0) if is_cancelled else ((0, None), 1)
+    view = await upload(office, "bookings", table)
+    assert (skipped(view), view["unchanged"]) == expected
+    if change:  # A closed date refuses the row as history.
+        await archive(office, 20)
+        view = await upload(office, "bookings", table, history=True)
+        assert (skipped(view), view["unchanged"]) == expected
+
+
+async def test_cancelled_hour_does_not_skip_a_whole_day_row(office):
+    _, path = await import_booking(office)
+    await office.post(path + "/cancel")
+    view = await upload(office, "bookings", f"seat,date,who\nA1,{office.day(20)},alice\n")
+    assert skipped(view) == (1, None)
