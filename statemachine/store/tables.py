@@ -225,7 +225,12 @@ class Tables:
         An erasure is unfinished while the erased user still has bookings or is listed as a deputy or attendee.
         """
         users = self.accounts.users
-        referenced_users = {**self.bookings.by_user, **self.accounts.represents, **self.meetings.by_member}
+        referenced_users = {
+            **self.bookings.by_user,
+            **self.accounts.represents,
+            **self.meetings.by_member,
+            **self.meetings.templates_by_member,
+        }
         erased = [user for user_id in referenced_users if not (user := users[user_id]).login_key]
         for user in sorted(erased, key=lambda user: [int(part) for part in user.revision.split(".")]):
             self.accounts.erasing[user.id] = None

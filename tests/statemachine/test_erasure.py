@@ -22,7 +22,7 @@ from deskraft.statemachine.accounts.users.model import ERASED, SetRole, SetStaff
 from deskraft.statemachine.booking.assignments import rules as assignments
 from deskraft.statemachine.booking.assignments.model import NO_END, NewAssignment
 from deskraft.statemachine.booking.bookings.model import CancelBooking
-from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Due, Lot, Payment
 from deskraft.statemachine.booking.past.model import PastTerms, Terms, WithdrawnDesk
 from deskraft.statemachine.booking.rooms import notices
@@ -105,6 +105,7 @@ def _add_bookings(world: World) -> None:
     send(world, replace(repeated, booking_id="mistake"))
     send(world, CancelBooking("mistake"))
     send(world, BookSeries("series", f"X-{MARK}", True, (repeated,)))
+    send(world, WriteNote("repeated", None, f"{MARK}'s title"))
     send(world, BookFor("bob", "", "", for_bob))
     send(world, bobs, "bob")
     send(world, CancelBooking("bobs", f"{MARK}'s reason"))

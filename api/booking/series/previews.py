@@ -33,6 +33,7 @@ def preview_response(
     passed_over: Iterable[date] = (),
     taken: Iterable[date] = (),
     invitees: Iterable[Invitee] = (),
+    subject: str = "",
 ) -> web.Response:
     """Return the preview. It offers no alternative on the day of another row, or on a day in `taken`."""
     items, rows = [], list(rows)
@@ -58,7 +59,7 @@ def preview_response(
             )
         )
     attendees = [_attendee_view(state, invitee) for invitee in invitees]
-    view = SeriesPreviewView(items, [day.isoformat() for day in passed_over], attendees)
+    view = SeriesPreviewView(items, [day.isoformat() for day in passed_over], attendees, subject or None)
     return json_response(view, context.index)
 
 

@@ -1,6 +1,6 @@
 """Adds people to meetings and removes people from them. Each meeting keeps the rest of its own list."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
 
@@ -12,7 +12,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.front_desk.model import WriteNote
 from deskraft.statemachine.booking.front_desk.rules import check_note, write_note
 from deskraft.statemachine.booking.rooms import rules as rooms
-from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
+from deskraft.statemachine.booking.rooms.model import Attendee, Invitations, Invitee
 from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_INVITED_AT_ONCE
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -82,14 +82,18 @@ def checked_lists(
 
 
 def edited(tables: Tables, context: ApplyContext, booking: Booking, edit: AttendeeEdit) -> Invitations:
-    """Return the booking's list after the edit. A person who is both removed and added stays."""
-    listed = rooms.listed_in(tables.meetings.by_booking.get(booking.id))
+    """Return the booking's list after the edit."""
+    return applied(context, rooms.listed_in(tables.meetings.by_booking.get(booking.id)).values(), edit)
+
+
+def applied(context: ApplyContext, listed: Collection[Attendee | Invitee], edit: AttendeeEdit) -> Invitations:
+    """Return these people after the edit. A person who is both removed and added stays."""
     context.work += len(listed) + (len(edit.removed) + len(edit.added.invitees)) // 2
     removed = set(map(rooms.identity_of, edit.removed))
     people = {
-        key: Invitee(attendee.user_id, attendee.name, attendee.email)
-        for key, attendee in listed.items()
-        if key not in removed
+        key: Invitee(person.user_id, person.name, person.email)
+        for person in listed
+        if (key := rooms.identity_of(person)) not in removed
     }
     people |= {rooms.identity_of(invitee): invitee for invitee in edit.added.invitees}
     return replace(edit.added, invitees=tuple(people.values()))

@@ -657,6 +657,7 @@ class BookingStore:
     def _drop_series(self, series: Series) -> None:
         del self.series[series.id]
         self.calendars.pop(series.id, None)
+        self._meter.walk(self._meetings.drop_template(series.id))
         self._unindex_series(series)
 
 

@@ -22,7 +22,7 @@ from deskraft.statemachine.store.tables import Tables
 def can_list_member(tables: Tables, organiser_id: str | None, user_id: str, lists: int) -> bool:
     """Return whether a member may be added to `lists` more attendee lists."""
     meetings, limit = tables.meetings, MAX_MEETINGS_PER_MEMBER
-    total = len(meetings.by_member.get(user_id, ())) + lists
+    total = meetings.lists_with(user_id) + lists
     if tables.version < gates.MEETING_SHARES:
         return total <= limit
     total -= min(limit, meetings.blocked_usage.lists.get(user_id, 0))

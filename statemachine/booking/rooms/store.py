@@ -1,13 +1,13 @@
 """Storage for meetings, with an index by attendee and usage counts by organiser."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import AccountStatus
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.rooms.model import Meeting
+from deskraft.statemachine.booking.rooms.model import Attendee, Invitee, Meeting, SeriesTemplate
 from deskraft.statemachine.store.timers import MEETING_DUE, Timers
 
 
@@ -36,9 +36,11 @@ class MeetingStore:
         self._timers = timers
         self._statuses = statuses
         self.by_booking: dict[str, Meeting] = {}
+        self.templates: dict[str, SeriesTemplate] = {}  # By series id. Each counts as one attendee list.
         # The remaining attributes are derived indexes and counts.
         self.by_member: dict[str, set[str]] = {}  # Booking ids by attendee's user id. Empty sets are removed.
-        self.attendees = 0  # The total number of attendees of all meetings.
+        self.templates_by_member: dict[str, set[str]] = {}  # The same, for the series ids of templates.
+        self.attendees = 0  # The total number of attendees of all meetings and templates.
         self.organisers: dict[str, str] = {}  # The organiser's user id, by booking id.
         # Each organiser's usage of the attendee limits. Organisers without attendees are removed.
         self.usage: dict[str, Usage] = {}
@@ -51,7 +53,6 @@ class MeetingStore:
             self._unindex(self.by_booking[meeting.booking_id])
         self.by_booking[meeting.booking_id] = meeting
         self.organisers[meeting.booking_id] = organiser_id
-        self.attendees += len(meeting.attendees)
         for attendee in meeting.attendees:
             if attendee.user_id:
                 self.by_member.setdefault(attendee.user_id, set()).add(meeting.booking_id)
@@ -63,6 +64,32 @@ class MeetingStore:
         self._unindex(self.by_booking.pop(booking_id))
         del self.organisers[booking_id]
         self._timers.cancel(MEETING_DUE + booking_id)
+
+    def put_template(self, template: SeriesTemplate) -> None:
+        """Add or replace the template of a series."""
+        self.drop_template(template.series_id)
+        self.templates[template.series_id] = template
+        for invitee in template.people.invitees:
+            if invitee.user_id:
+                self.templates_by_member.setdefault(invitee.user_id, set()).add(template.series_id)
+        self._count_people(template.user_id, template.people.invitees, 1)
+
+    def drop_template(self, series_id: str) -> int:
+        """Delete the template of a series, if it has one, and return the number of its people."""
+        template = self.templates.pop(series_id, None)
+        if template is None:
+            return 0
+        for invitee in template.people.invitees:
+            if invitee.user_id:
+                self.templates_by_member[invitee.user_id].remove(series_id)
+                if not self.templates_by_member[invitee.user_id]:
+                    del self.templates_by_member[invitee.user_id]
+        self._count_people(template.user_id, template.people.invitees, -1)
+        return len(template.people.invitees)
+
+    def lists_with(self, user_id: str) -> int:
+        """Return the number of meetings and templates that list a member."""
+        return len(self.by_member.get(user_id, ())) + len(self.templates_by_member.get(user_id, ()))
 
     def set_reminder(self, booking_id: str, remind_at_ms: int) -> None:
         """Set the time of a meeting's next attendee reminder, and update its timer."""
@@ -114,16 +141,19 @@ class MeetingStore:
         return account_status is not None and account_status.blocked_at_ms > 0
 
     def _count(self, meeting: Meeting, sign: int) -> None:
-        if not meeting.attendees:
+        self._count_people(self.organisers[meeting.booking_id], meeting.attendees, sign)
+
+    def _count_people(self, organiser_id: str, people: Sequence[Attendee | Invitee], sign: int) -> None:
+        if not people:
             return
-        organiser_id = self.organisers[meeting.booking_id]
+        self.attendees += sign * len(people)
         if organiser_id not in self.usage:
             self.usage[organiser_id] = Usage()
             self.note_account_status(organiser_id)
-        lists = [(attendee.user_id, 1) for attendee in meeting.attendees if attendee.user_id]
-        self.usage[organiser_id].add(len(meeting.attendees), lists, sign)
+        lists = [(person.user_id, 1) for person in people if person.user_id]
+        self.usage[organiser_id].add(len(people), lists, sign)
         if organiser_id in self.blocked:
-            self.blocked_usage.add(len(meeting.attendees), lists, sign)
+            self.blocked_usage.add(len(people), lists, sign)
         if not self.usage[organiser_id].attendees:
             del self.usage[organiser_id]
             self.blocked.discard(organiser_id)
@@ -134,7 +164,6 @@ class MeetingStore:
 
     def _unindex(self, meeting: Meeting) -> None:
         self._count(meeting, -1)
-        self.attendees -= len(meeting.attendees)
         # Before rules version 12, a member could also be listed as removed.
         for user_id in dict.fromkeys(attendee.user_id for attendee in meeting.attendees if attendee.user_id):
             self.by_member[user_id].remove(meeting.booking_id)

@@ -12,7 +12,12 @@ from deskraft.statemachine.booking.bookings.model import (
     Continuation,
 )
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
-from deskraft.statemachine.booking.rooms.model import Meeting, PendingInvitation, SeriesCalendar
+from deskraft.statemachine.booking.rooms.model import (
+    Meeting,
+    PendingInvitation,
+    SeriesCalendar,
+    SeriesTemplate,
+)
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.booking.undo.model import Placements, UndoRecord
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
@@ -125,6 +130,21 @@ def _load_meeting(tables: Tables, meeting: Meeting) -> None:
     require(len(set(listed)) == len(listed), "duplicate attendee")
     require(all(user_id in tables.accounts.users for user_id in members), "attendee who is an unknown user")
     tables.meetings.put(meeting, tables.bookings.by_id[meeting.booking_id].user_id)
+
+
+@table(
+    "series_templates",
+    SeriesTemplate,
+    lambda tables, _: listed(tables.meetings.templates.values()),
+    PersonalData("a series' own title and people", Erasure.DELETED, DERIVED),
+)
+def _load_series_template(tables: Tables, template: SeriesTemplate) -> None:
+    members = [invitee.user_id for invitee in template.people.invitees if invitee.user_id]
+    require(template.series_id in tables.bookings.series, "template of an unknown series")
+    require(template.series_id not in tables.meetings.templates, "duplicate template of a series")
+    require(len(set(members)) == len(members), "duplicate person in a template")
+    require(all(user_id in tables.accounts.users for user_id in members), "template with an unknown user")
+    tables.meetings.put_template(template)
 
 
 @table(

@@ -62,7 +62,7 @@ function dateRow(item, before, spaceId) {
  * this series when its dates arrive.
  */
 export async function previewSeries(path, body, spaceId, isChosen) {
-  const { items, attendees = [] } = await stillWanted(api.post(`${path}/preview`, body));
+  const { items, attendees = [], subject } = await stillWanted(api.post(`${path}/preview`, body));
   if (!isChosen()) return null;
   const rows = items.map((item, at) => dateRow(item, items[at - 1], spaceId));
   const clashes = items.filter(({ code }) => code !== "ok").length;
@@ -73,13 +73,15 @@ export async function previewSeries(path, body, spaceId, isChosen) {
   );
   const names = attendees.map(({ name }) => name).join(", ");
   const invited = names && el("p", { data: { invited: "" }, text: translate("series.invites", { names }) });
+  const titled =
+    subject && el("p", { data: { subject: "" }, text: translate("series.titled", { title: subject }) });
   const answer = confirmDialog(
     translate(clashes ? "series.clashes" : "series.allFree", { clashes, all: items.length }),
     {
       title: translate("series.preview"),
       confirm: translate(items[0].booking_id ? "mine.move" : "book.confirm"),
       refuse: translate("admin.back"),
-      content: invited ? el("div", { class: "stack" }, invited, list) : list,
+      content: titled || invited ? el("div", { class: "stack" }, titled, invited, list) : list,
     },
   );
   list.querySelector("[data-state=taken]")?.scrollIntoView({ block: "nearest" });

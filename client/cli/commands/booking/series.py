@@ -87,6 +87,8 @@ def _show_preview(preview: SeriesPreview) -> None:
             f"  free instead: {other.seat_id} {other.starts_at:%Y-%m-%d %H:%M}" for other in item.alternatives
         ]
     lines += [f"Not {day}: the clocks skip that time" for day in preview.passed_over]
+    if preview.subject:
+        lines.append(f"Title: {preview.subject}")
     context.show(preview, *lines, *_invited_lines(preview.attendees), "Nothing was changed.")
 
 
@@ -182,7 +184,8 @@ def series_book(
 def series_extend(series_id: str, until: str, dry_run: bool) -> None:
     """Add the free dates up to UNTIL to SERIES.
 
-    The new dates have the title and attendees of the last date. --dry-run names those people.
+    The new dates have the series' title and attendees, which --dry-run shows. A change of a single date is
+    not repeated.
 
     \b
     Example:

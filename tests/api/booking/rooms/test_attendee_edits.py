@@ -125,7 +125,7 @@ async def test_invalid_edit_names_its_field(room_office, body, field):
 
 async def test_extension_preview_names_whom_the_new_dates_invite(room_office):
     weekly = await Weekly().open(room_office)
-    await expect_ok(await weekly.edit(f"{weekly.dates[3]}/attendees", add_attendees=[VICTOR]))
+    await expect_ok(await weekly.edit(add_attendees=[VICTOR]))
     response = await weekly.node.post(
         f"{weekly.path}/extend/preview", {"until": "2027-01-10"}, room_office.alice
     )
