@@ -80,6 +80,7 @@ class Bookings(BaseClient):
         *,
         space: str | None = None,
         slots: int = 1,
+        end_time: str | None = None,
         part: str | None = None,
         user_id: str | None = None,
         guest: str | None = None,
@@ -90,13 +91,41 @@ class Bookings(BaseClient):
     ) -> Booking:
         """Book a seat at a date and time local to the space, such as "2026-12-01" and "10:00". Other arguments and errors are as in `book`.
 
-        Instead of `clock`, `part` can name one of the space's parts of the day, or "day" for the whole day. `space` may be
-        omitted when only one space has that seat.
+        Instead of `slots`, give `end_time`, up to "24:00". Instead of `clock`, `part` can name one of the
+        space's parts of the day, or "day" for the whole day. `space` may be omitted when only one space has
+        that seat.
         """
-        body: dict[str, Any] = {"seat": seat, "date": date}
-        body |= {"time": clock, "slots": slots} if part is None else {"part": part}
-        if space is not None:
-            body["space"] = space
+        body = _given(seat=seat, date=date, space=space) | _local_time(clock, slots, end_time, part)
+        body |= _for_whom(user_id, guest, note, subject, here)
+        return await self._write("/book", body, Booking, key=key, signed=True)
+
+    async def book_any(
+        self,
+        date: str,
+        clock: str | None = None,
+        *,
+        space: str | None = None,
+        slots: int = 1,
+        end_time: str | None = None,
+        part: str | None = None,
+        attributes: Sequence[str] = (),
+        fields: Sequence[str] = (),
+        zone: str | None = None,
+        near: str | None = None,
+        user_id: str | None = None,
+        guest: str | None = None,
+        note: str = "",
+        subject: str = "",
+        here: bool = False,
+        key: str | None = None,
+    ) -> Booking:
+        """Book the best free desk in one request. The filters are as in `suggestions`, and the other
+        arguments as in `book_local`. `space` may be omitted if there is only one.
+
+        Raises Refused: "seat-taken" if every matching desk is taken, and "unknown-seat" if none matches.
+        """
+        filters = _given(attributes=tuple(attributes), fields=tuple(fields), zone=zone, near=near)
+        body = _given(any=filters, date=date, space=space) | _local_time(clock, slots, end_time, part)
         body |= _for_whom(user_id, guest, note, subject, here)
         return await self._write("/book", body, Booking, key=key, signed=True)
 
@@ -461,6 +490,14 @@ class Bookings(BaseClient):
 
 
 _CALENDARS = "/api/v1/me/calendars"
+
+
+def _local_time(clock: str | None, slots: int, end_time: str | None, part: str | None) -> dict[str, Any]:
+    if part is not None:
+        return _given(part=part, end_time=end_time)
+    if end_time is not None and slots == 1:
+        return _given(time=clock, end_time=end_time)
+    return _given(time=clock, slots=slots, end_time=end_time)
 
 
 def _for_whom(user_id: str | None, guest: str | None, note: str, subject: str, here: bool) -> dict[str, Any]:

@@ -49,7 +49,7 @@ def note_unknown_name() -> None:
     click.get_current_context().meta[_UNKNOWN_NAME] = True
 
 
-async def _earlier_write(client: Client, ahead: int = 1) -> EarlierWrite | None:
+async def earlier_write(client: Client, ahead: int = 1) -> EarlierWrite | None:
     """Return the outcome that an earlier attempt left under the command's next key or, with 0, its last."""
     keys = client.make_key
     if not isinstance(keys, CommandKeys) or not keys.is_given:
@@ -61,12 +61,8 @@ async def _earlier_write(client: Client, ahead: int = 1) -> EarlierWrite | None:
 
 
 async def earlier_booking(client: Client) -> WrittenBookingView | None:
-    """Return the booking that an earlier attempt made or changed, so that its request can be sent again.
-
-    The keys of seats that the attempt found taken are used up.
-    """
-    while (write := await _earlier_write(client)) is not None and write.code == "seat-taken":
-        client.make_key()
+    """Return the booking that an earlier attempt made or changed, so that its request can be sent again."""
+    write = await earlier_write(client)
     return None if write is None else write.booking
 
 
@@ -80,7 +76,7 @@ async def unless_done[T](client: Client, work: Callable[[Client], Awaitable[T]])
         is_missing = meta.get(_UNKNOWN_NAME) or (isinstance(error, Refused) and error.problem.status == 404)
         if not (meta.get(_REMOVES) and is_missing):
             raise
-        write = await _earlier_write(client, ahead=0 if is_sent else 1)
+        write = await earlier_write(client, ahead=0 if is_sent else 1)
         if write is not None and write.code == "ok":
             raise AlreadyDone from None
         raise

@@ -16,6 +16,7 @@ from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSess
 from deskraft.statemachine.accounts.sso.model import ProviderLogIn
 from deskraft.statemachine.accounts.tokens.model import RevokeToken
 from deskraft.statemachine.accounts.users.model import EndSessions
+from deskraft.statemachine.booking.front_desk.model import BookFirstFree
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.rooms.model import BookRoom
 from deskraft.statemachine.delivery.sinks.eviction import account_of
@@ -84,7 +85,7 @@ def _usage(state: State, now_ms: int) -> dict[str, float]:
 
 def _owner(state: State, command: object) -> str:
     """Return the id of the user for whom a command books, or whose booking or series it changes, or "" if there is none."""
-    if isinstance(command, BookRoom):
+    if isinstance(command, BookRoom | BookFirstFree):
         command = command.request
     elif isinstance(command, MoveBooking):
         command = command.want

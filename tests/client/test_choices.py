@@ -13,7 +13,7 @@ def suggestion(seat_id: str) -> dict[str, object]:
     return {"space_id": "hq", "seat_id": seat_id, "seat_label": seat_id, **times, "reasons": []}
 
 
-def test_booking_any_seat_tries_suggested_seats_in_order_until_one_is_free(
+def test_booking_any_seat_takes_one_write_and_asks_for_a_suggestion_only_without_a_space(
     shell: Shell, node: FakeNode
 ) -> None:
     shell("login", "ada")
@@ -21,17 +21,19 @@ def test_booking_any_seat_tries_suggested_seats_in_order_until_one_is_free(
     node.on("GET /api/v1/suggestions", ok({"items": [suggestion("A2"), suggestion("A1")]}))
     node.on("POST /book", problem(409, "seat-taken", alternatives=[]), ok(BOOKING, 201))
     result = shell("book", "any", "2026-12-01", "10:00", "--space", "hq", "--with", "monitor")
-    assert result.exit_code == 0, result.output
-    assert [asked.body["seat"] for asked in node.asked("POST /book")] == ["A2", "A1"]
-    (asked,) = node.asked("GET /api/v1/suggestions")
-    assert asked.query == {
-        "date": "2026-12-01", "time": "10:00", "slots": "1", "space_id": "hq", "attributes": "monitor",
+    assert result.exit_code == 1
+    assert "deskraft waitlist join any 2026-12-01 10:00 --space hq --with monitor" in result.stderr
+    (asked,) = node.asked("POST /book")
+    assert asked.body == {
+        "any": {"attributes": ["monitor"]}, "date": "2026-12-01", "time": "10:00", "slots": 1, "space": "hq",
     }  # fmt: skip
+    assert node.asked("GET /api/v1/suggestions") == []
     assert (
         shell("book", "any", "2026-12-01", "10:00", "--with", "screen>=27", "--with", "quiet").exit_code == 0
     )
     query = node.asked("GET /api/v1/suggestions")[-1].query
     assert (query["attributes"], query["fields"]) == ("quiet", "screen>=27")
+    assert node.asked("POST /book")[-1].body["space"] == "hq"
     node.on("GET /api/v1/suggestions", ok({"items": []}))
     assert shell("book", "any", "2026-12-01", "10:00").exit_code == 1
 
@@ -107,6 +109,7 @@ def test_near_option_is_sent_only_when_booking_any_free_seat(shell: Shell, node:
     node.on("POST /book", ok(BOOKING, 201))
     assert shell("book", "any", "2026-12-01", "10:00", "--near", "bob").exit_code == 0
     assert node.asked("GET /api/v1/suggestions")[0].query["near"] == "bob"
+    assert node.asked("POST /book")[0].body["any"] == {"near": "bob"}
     assert shell("book", "A1", "2026-12-01", "10:00", "--near", "bob").exit_code == 2
 
 

@@ -31,6 +31,7 @@ def _run(seed: int) -> Alone:
         undo=True,
         desk_hours=True,
         no_shows=True,
+        any_desks=True,
         restored_share=0.01,
     )
     Housekeeping(cast(World, alone)).start()

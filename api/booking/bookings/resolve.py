@@ -16,13 +16,16 @@ from deskraft.api.core.local_time import (
     LAST_YEAR,
     cell_of_instant,
     cell_of_local,
+    first_instant,
     grid_for,
     parse_date,
+    zone_of,
 )
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, Name, SlotCount
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.wire.fields import Instant
 from deskraft.wire.typed import DAY_MINUTES, parse_clock
@@ -74,6 +77,36 @@ def parse_local_time(day_text: str, at_text: str, pointer: str = "") -> tuple[da
     if day is None or at is None:
         raise ApiError("invalid-body", errors=errors)
     return day, at
+
+
+def parse_end(text: str, start: time) -> int:
+    """Parse `end_time` into minutes after midnight, up to 24:00. Raises `ApiError`."""
+    minutes = parse_clock(text.removesuffix(":00") if text.count(":") == 2 else text)
+    if minutes is None:
+        raise ApiError("invalid-body", errors=[("/end_time", "must be a local time such as 14:00 or 24:00")])
+    if minutes <= start.hour * 60 + start.minute:
+        reason = "must be after `time`: midnight is 24:00, and a booking beyond it needs `slots`"
+        raise ApiError("invalid-body", errors=[("/end_time", reason)])
+    return minutes
+
+
+def slots_until(space: Space, day: date, start_cell: int, end_minutes: int) -> int:
+    """Return the number of slots from `start_cell` to a local end. Raises `ApiError` unless it is whole."""
+    if end_minutes == DAY_MINUTES:
+        end_cell = first_instant(zone_of(space.timezone), day, DAY_MINUTES) // CELL_SECONDS
+    else:
+        try:
+            end_cell = cell_of_local(space, day, time(*divmod(end_minutes, 60)))
+        except ApiError as refusal:
+            errors = [("/end_time", reason) for _pointer, reason in refusal.errors]
+            raise ApiError(refusal.code, refusal.detail, errors=errors) from None
+    slots, rest = divmod(end_cell - start_cell, space.slot_cells)
+    if rest:
+        detail = f"The space is booked in slots of {space.slot_minutes} minutes."
+        raise ApiError(
+            "off-grid", detail, errors=[("/end_time", "is not a whole number of slots after `time`")]
+        )
+    return slots
 
 
 class StartTime(NamedTuple):

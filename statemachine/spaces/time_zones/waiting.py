@@ -10,6 +10,7 @@ from msgspec import Struct
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import end_of
+from deskraft.statemachine.booking.front_desk.model import BookFirstFree
 from deskraft.statemachine.booking.rooms.limits import gap_cells
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.keys import days_of
@@ -58,7 +59,7 @@ def must_wait(
         zone = editions_in(want.space_id)
         if zone is None or not 0 < end_of(want) - want.start_cell <= MAX_BOOKING_CELLS:
             continue
-        if isinstance(command, JoinWaitlist) or _has_rivals(tables, want):
+        if isinstance(command, JoinWaitlist | BookFirstFree) or _has_rivals(tables, want):
             return True
         if not _is_done(tables, want.space_id, want.seat_id) and any(
             map(has_yet_to_move, holders_of(tables, context, _surroundings(tables, zone, want)))

@@ -28,6 +28,11 @@ AS_A_DEPUTY = [
     ("POST /api/v1/bookings", place("A1", "12-30") | FOR_ALICE, "beyond-horizon"),
     ("POST /api/v1/bookings", place("A1", "11-22", 16) | FOR_ALICE, "past"),
     ("POST /api/v1/bookings", place("A1", "12-07") | {"guest": {"name": "Vera"}}, "forbidden"),
+    (
+        "POST /book",
+        {"any": {}, "space": "hq", "date": "2026-12-03", "time": "10:00"} | FOR_ALICE,
+        "requested",
+    ),
     ("POST /api/v1/bookings/{desk}/move", {"seat_id": "A3"}, "requested"),
     ("POST /api/v1/bookings/{desk}/move", {"seat_id": "A2"}, "reserved"),
     ("POST /api/v1/bookings/{desk}/cancel", {}, "cancelled"),
@@ -39,6 +44,7 @@ AS_A_DEPUTY = [
     ("GET /api/v1/bookings?user_id={alice}", None, ""),
     ("GET /api/v1/spaces/hq/availability?date=2026-12-30&user_id={alice}", None, ""),
     ("GET /api/v1/spaces/hq/availability?date=2026-12-08&booking_id={desk}", None, ""),
+    (f"GET /api/v1/suggestions?{AT_NOON}&user_id={{alice}}", None, ""),
     (f"GET /api/v1/rooms?{AT_NOON}&user_id={{alice}}", None, ""),
     (f"GET {COST}&user_id={{alice}}", None, ""),
 ]

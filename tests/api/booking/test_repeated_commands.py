@@ -132,12 +132,16 @@ async def test_key_of_another_command_turns_no_mistake_into_success(run, line):
     assert "Usage:" not in result.output or re.search("no service account|several", result.output)
 
 
-async def test_repeat_passes_over_seat_that_first_attempt_found_taken(node, run):
-    assert (await run("book A1 2026-12-01 10:00 --space hq --for alice")).exit_code == 0
-    assert (await run("book A1 2026-12-01 10:00 --space hq --key race")).exit_code == 1
-    first = await run("book A3 2026-12-01 10:00 --space hq --key race.2")
-    repeat = await run("book any 2026-12-01 10:00 --space hq --key race")
-    assert (repeat.exit_code, repeat.output) == (0, first.output)
+async def test_repeat_without_a_space_keeps_the_first_space_and_outcome(run):
+    for number in range(3):
+        assert (await run(f"book A{number + 1} 2026-12-01 10:00 --space hq --guest Vera")).exit_code == 0
+    first = await run("book any 2026-12-01 10:00 --key last")
+    assert "B1" in first.output
+    assert (await run("book any 2026-12-01 10:00 --key last")).output == first.output
+    # This attempt chose the space before its last desk went, and the repeat would now choose another.
+    assert (await run("book any 2026-12-01 10:00 --space hq --key race")).exit_code == 1
+    repeat = await run("book any 2026-12-01 10:00 --key race")
+    assert (repeat.exit_code, "is taken" in repeat.output) == (1, True)
 
 
 async def test_outcome_is_shown_only_to_callers_who_could_have_made_the_write(node, run):

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from deskraft.api.booking import suggestions
+from deskraft.api.booking.ranking import Ranking
 from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.core.transport.content import Content, JoinedContent, ResponseCache
 from deskraft.api.spaces.spaces import availability, user_limits
@@ -141,7 +141,7 @@ async def test_optimised_suggestions_equal_ranking_of_all_seats(
         path = f"/api/v1/suggestions?date={DAY}&time={rng.randrange(8, 20):02}:00&slots=2{more}"
         quick = await expect_ok(await node.get(path, alice))
         with monkeypatch.context() as plain:
-            plain.setattr(suggestions, "candidates", every_seat)
+            plain.setattr(Ranking, "seats", every_seat)
             orders, services.features[SeatOrders] = services.features[SeatOrders], SeatOrders()
             assert quick == await expect_ok(await node.get(path, alice)), path
             services.features[SeatOrders] = orders
@@ -149,8 +149,13 @@ async def test_optimised_suggestions_equal_ranking_of_all_seats(
     assert reasons == {"near", "usual", "favourite", "last"}
 
 
-def every_seat(order, _liked, is_bookable):
-    return sorted((each for each in order.values() if is_bookable(each.seat.id)), key=lambda each: each.place)
+def every_seat(ranking, accepts):
+    seats = [
+        (ranking._drawbacks(seat_id), ranked)
+        for seat_id, ranked in ranking._order.items()
+        if accepts(seat_id)
+    ]
+    return sorted(seats, key=lambda seat: (seat[0], ranking.preference(seat[1]), seat[1].place))
 
 
 @pytest.mark.parametrize(("others_ms", "most_pauses"), [(0, 1_000), (20, 30)])

@@ -1,7 +1,6 @@
 """`deskraft book`, `cancel`, `history` and `steps`, and the helpers that other booking commands share."""
 
 from datetime import timedelta
-from functools import partial
 from typing import Any
 lazy import asyncio
 
@@ -9,8 +8,8 @@ import click
 import msgspec
 lazy from rich.console import RenderableType
 
-from deskraft.client.cli import completion, context, hints, render, repeats, terminal, typed_arguments
-from deskraft.client.cli.commands.booking import lost_refunds, own_seat
+from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
+from deskraft.client.cli.commands.booking import any_desk, lost_refunds, own_seat
 from deskraft.client.cli.pass_amounts import shortfall_text
 from deskraft.client.cli.people import named
 from deskraft.client.errors import NoNodeAnswers, Refused
@@ -185,9 +184,10 @@ def book(
 ) -> None:
     """Book SEAT, or "any", on DATE at TIME.
 
-    DATE can be YYYY-MM-DD, DD.MM.YYYY, today, tomorrow or a weekday; TIME can be 9, 9:30 or 9:00-17:00. Both are local to the
-    space. If the seat is taken, free alternatives are shown with the commands that book them. "any" picks the best free seat:
-    your usual seat first, then your favourites.
+    DATE can be YYYY-MM-DD, DD.MM.YYYY, today, tomorrow or a weekday; TIME can be 9, 9:30 or 9:00-17:00. Both
+    are local to the space. If the seat is taken, free alternatives are shown with the commands that book
+    them. "any" picks the best free desk: the person's usual desk first, then their favourites, and never one
+    that is reserved for others.
 
     \b
     Examples:
@@ -214,37 +214,28 @@ def book(
 
     async def work(client: Client) -> Booking:
         user_id = None if login is None else await user_id_of(client, login)
-        candidates = [(space_id, seat)]
-        if seat == ANY and (earlier := await repeats.earlier_booking(client)):
-            candidates = [(earlier.space_id, earlier.seat_id)]
-        elif seat == ANY:
-            slot_count = None if part else slots
-            suggest = partial(
-                client.suggestions, date, time, part=part, slots=slot_count, space_id=space_id, attributes=attributes, fields=fields,
-                near=near, here=here, user_id=user_id, guest=guest is not None,
-            )  # fmt: skip
-            suggestions = await suggest() or await suggest(explain=True)
-            candidates = [(suggestion.space_id, suggestion.seat_id) for suggestion in suggestions]
-        if not candidates:
-            raise click.ClickException(
-                "no such seat is free then; wait for one with: deskraft waitlist join any …"
-            )
-        for number, (candidate_space, candidate_seat) in enumerate(candidates, 1):
-            try:
-                booking = await client.book_local(
-                    candidate_seat, date, time, space=candidate_space, slots=slots, part=part,
-                    user_id=user_id, guest=guest, note=note, subject=subject, here=here,
-                )  # fmt: skip
-                break
-            except Refused as refused:
-                if refused.code == "seat-taken" and number < len(candidates):
-                    continue  # The seat was taken since it was suggested, so try the next suggestion.
-                spaces.update(await _spaces_if_any(client))
-                if refused.code != "seat-taken" or guest is not None:
-                    raise
-                searched = [space for space in spaces.values() if candidate_space in (None, space.id)]
-                wanted = own_seat.wanted_in(searched, candidate_seat, date, time, slots, part)
-                raise await own_seat.explained(client, refused, wanted, user_id, login) from None
+        request: dict[str, Any] = {
+            "slots": slots,
+            "part": part,
+            "user_id": user_id,
+            "guest": guest,
+            "note": note,
+            "subject": subject,
+            "here": here,
+        }
+        try:
+            if seat == ANY:
+                request |= {"attributes": attributes, "fields": fields, "near": near}
+                booking = await any_desk.book(client, date, time, space_id, request)
+            else:
+                booking = await client.book_local(seat, date, time, space=space_id, **request)
+        except Refused as refused:
+            spaces.update(await _spaces_if_any(client))
+            if refused.code != "seat-taken" or guest is not None:
+                raise
+            searched = [space for space in spaces.values() if space_id in (None, space.id)]
+            wanted = own_seat.wanted_in(searched, seat, date, time, slots, part)
+            raise await own_seat.explained(client, refused, wanted, user_id, login) from None
         if not context.wants_json():
             spaces.update(await _spaces_if_any(client))
         return booking
@@ -252,7 +243,7 @@ def book(
     booking = context.run(
         work,
         explain=lambda refused: _explain(
-            refused, spaces, space_id, seat, date, time or "", slots, extra_options
+            refused, spaces, space_id, seat, date, time or "", slots, extra_options, having
         ),
     )
     space = spaces.get(booking.space_id)
@@ -312,6 +303,7 @@ def _explain(
     time: str,
     slots: int,
     whom: str,
+    having: tuple[str, ...],
 ) -> None:
     """Suggest commands to book the free alternatives and, for a taken seat, to join the waitlist."""
     space_ids = [
@@ -335,6 +327,7 @@ def _explain(
         hints.advise(refused, date=date, space=space_option)
     if refused.code == "seat-taken" and not (whom or is_own) and time:
         line = f"deskraft waitlist join {seat} {date} {time}{space_option}"
+        line += "".join(f" --with {shell_word(feature)}" for feature in having)
         terminal.echo(f"Or wait for it: {line}{hints.slots_option(slots)}{context.server_option()}", err=True)
 
 

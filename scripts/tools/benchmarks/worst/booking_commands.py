@@ -12,7 +12,13 @@ from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking, Continuation
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
-from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat, MarkNoShow, WriteNote
+from deskraft.statemachine.booking.front_desk.model import (
+    BookFirstFree,
+    BookFor,
+    FreeSeat,
+    MarkNoShow,
+    WriteNote,
+)
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
@@ -49,6 +55,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     CreateSpace,
     Hours,
     NewSpace,
+    Outage,
     Policy,
     PutSeat,
     Review,
@@ -131,6 +138,27 @@ def _book_for(office: Office) -> Command:
     return BookFor(
         MEMBER, "", "n" * limits.MAX_NOTE_CHARS, office.want("new", office.size.seats - 4, cell(1), 24)
     )
+
+
+def _any_desk(office: Office, start: int, slots: int) -> Command:
+    request = BookFor("", "", "", office.want("new", None, start, slots))
+    return BookFirstFree(request, tuple(range(office.size.seats)))
+
+
+@command(BookFirstFree, "on a full day", by=REGULAR, expect="seat-taken")
+def _book_any_taken(office: Office) -> Command:
+    return _any_desk(office, cell(0), 1)
+
+
+@command(BookFirstFree, "for a week, with all but one seat broken", by=REGULAR)
+def _book_any_broken(office: Office) -> Command:
+    start = cell(EMPTY_DAY)
+    outages = tuple(
+        Outage(start - days, start - days + 1, "") for days in range(limits.MAX_OUTAGES - 1, -1, -1)
+    )
+    for seat in office.space.seats[:-1]:
+        office.state.put_seat_details(SeatDetails(SPACE, seat.id, seat.label, outages=outages))
+    return _any_desk(office, start, 7 * 24)
 
 
 def _wants(office: Office, limit: int, seat: int, first_day: int, name: str = "new") -> tuple[BookSeat, ...]:

@@ -26,6 +26,7 @@ from deskraft.statemachine.versions import SINCE, VERSION
 from scripts.tools.model.rooms import violations as room_violations
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.workloads import (
+    any_desks,
     assignments,
     factors,
     invitations,
@@ -122,6 +123,7 @@ class Product:
         self._rng = stream(world.seed, "product")
         self._undo_rng = stream(world.seed, "undo")
         self._no_shows_rng = stream(world.seed, "no-shows")
+        self._any_desks_rng = stream(world.seed, "any desks")
         self._clerks = CLERKS if front_desk else ()
         self._quotas = quotas
         # The quota workload's limits would override the policy that requires passes.
@@ -262,6 +264,8 @@ class Product:
             chosen = chosen_or_none
             if world.settings.defers:
                 chosen = chosen[0], with_review(chosen[1], len(listed), state)
+        if world.settings.any_desks and state.version >= SINCE["BookFirstFree"]:
+            chosen = any_desks.widened(chosen, self._any_desks_rng)
         self._do(person, name, *chosen, listed, state.version)
 
     def _undo(self, user_id: str, state: State) -> Chosen | None:

@@ -48,6 +48,7 @@ class Alone:
         desk_hours: bool = False,
         own_month: bool = False,
         no_shows: bool = False,
+        any_desks: bool = False,
         restored_share: float = RESTORED_SHARE,
     ) -> None:
         self.seed = seed
@@ -58,6 +59,7 @@ class Alone:
             desk_hours=desk_hours,
             own_month=own_month,
             no_shows=no_shows,
+            any_desks=any_desks,
         )
         self.calm = False
         self.state, self.twin = State(), State()
