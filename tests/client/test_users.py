@@ -170,3 +170,13 @@ def test_user_last_day_sets_or_clears_the_date(deskraft: Shell, node: FakeNode, 
     result = deskraft("user", "last-day", "annie", word, "--json")
     assert (result.exit_code, json.loads(result.stdout)["last_day"]) == (0, last_day), result.output
     assert len(node.asked(f"POST {USERS}/u-1/last-day")) == 1
+
+
+@pytest.mark.parametrize("earlier_day", ["2030-12-31", "2030-11-30", None])
+def test_user_last_day_says_when_nothing_changed(deskraft: Shell, node: FakeNode, earlier_day) -> None:
+    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
+    node.on(f"GET {USERS}/u-1", ok({**ANN, "last_day": earlier_day}))
+    node.on(f"POST {USERS}/u-1/last-day", ok({}))
+    output = deskraft("user", "last-day", "annie", "31.12.2030").stdout
+    is_repeated = earlier_day == "2030-12-31"
+    assert ("Nothing changed" in output) == ("clear it and set it again" in output) == is_repeated

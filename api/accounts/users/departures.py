@@ -5,7 +5,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import error_of, path_id, submit
+from deskraft.api.auth.handlers import error_of, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
 from deskraft.api.core.problems import ApiError
@@ -40,11 +40,26 @@ async def set_last_day(context: RequestContext, body: LastDayBody) -> web.Respon
     The user is told. When the day ends, the account is blocked, unless it is the last administrator's. Seven
     days later, its desk bookings after the last day are cancelled and refunded, and its fixed desks end. Once
     the account is blocked for that reason, only unblocking clears the date.
+
+    Repeating a staff list's date changes nothing, so it stays hidden, and a later list can still move it. To
+    tell the user of it, clear it and set it again.
     """
     user_id = path_id(context, "user_id", "user-not-found")
     command = SetLastDay(user_id, _ordinal(body.last_day))
+    if await _repeats_listed_day(context, command, body):
+        return empty_response(context.index)
     outcome = await submit(context, command, body, translate=_api_error)
     return empty_response(outcome.index)
+
+
+async def _repeats_listed_day(context: RequestContext, command: SetLastDay, body: LastDayBody) -> bool:
+    """Return whether a new request repeats a list's date, which the command would make the administrator's."""
+    state, _admin = await require_admin(context)
+    departure = state.departures.by_user.get(command.user_id)
+    if departure is None or not departure.by_list or departure.last_day != command.last_day:
+        return False
+    key = context.idempotency_key()
+    return key is None or await context.stored_outcome(key, body) is None
 
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:

@@ -207,6 +207,7 @@ class StaffList:
             address=address,
             groups=group_ids if has_groups else None,
             has_left=None,
+            is_exported=user_id in (identity.account_id, identity.employee_id),
         )
 
     def _storable(self, ledger: Ledger, row: Row, identity: Identity, address: str) -> tuple[str, str]:
@@ -309,6 +310,7 @@ def _merged(earlier: Person, later: Person, row: Row, listed_id: str) -> Person:
         address=earlier.address or later.address,
         groups=groups,
         has_ended=earlier.has_ended and later.has_ended,
+        is_exported=earlier.is_exported and later.is_exported,
         last_day=_end_of_last_job(earlier, later),
     )
 

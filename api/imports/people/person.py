@@ -50,7 +50,8 @@ class StaffOptions:
 class Person(Struct, gc=False):
     """What all rows of one person say. `groups` is None if the list has no column for it.
 
-    `has_left`, `has_ended` and `last_day` are the fields of a `Standing`.
+    `has_left`, `has_ended` and `last_day` are the fields of a `Standing`. `is_exported` means that the row
+    has the account's own id, so it comes from Deskraft's export and says nothing about who works here.
     """
 
     line: int
@@ -65,6 +66,7 @@ class Person(Struct, gc=False):
     has_left: bool | None
     has_ended: bool = False
     last_day: int | None = None
+    is_exported: bool = False
 
 
 def warn(ledger: Ledger, row: Row, field: str, code: str, login: str, *details: str) -> None:

@@ -237,6 +237,7 @@ class Changes:
         if (
             self._options.sync
             and not listing.is_synced
+            and not person.is_exported
             and self._state.version >= SINCE["Listing.is_expected"]
         ):
             listing = replace(listing, is_expected=True)

@@ -10,7 +10,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from tests.api.conftest import expect_problem
 from tests.api.support.imports import assert_valid_state, import_table
 from tests.api.support.leavers import OTHERS, open_office
-from tests.api.support.paths import BOOKINGS, PASSES, WEEK
+from tests.api.support.paths import BOOKINGS, EXPORT, PASSES, USERS, WEEK
 
 SYNC = {"sync": True, "adopt": True}
 DESKS = "/api/v1/spaces/hq/assignments"
@@ -201,6 +201,46 @@ async def test_booking_after_the_last_day_can_change_seats(office):
     assert (moved.status, (await office.get(booking))["seat_id"]) == (200, "A2")
 
 
+async def test_repeating_a_lists_date_tells_nobody_and_leaves_the_renewal_to_the_list(office):
+    await office.send_list(leaves=2)
+    path, body = f"{office.person}/last-day", {"last_day": office.day(2)}
+    await expect_problem(await office.node.post(path, body, office.alice), 403, "forbidden")
+    await office.set_last_day(2)
+    assert ((await office.get("/api/v1/me")).get("last_day"), await bell(office)) == (None, [])
+    await office.send_list(leaves=200)
+    await office.go_to(5, 7)
+    assert await standing(office) == (False, office.day(200))
+
+
+async def test_repeating_a_lists_date_does_not_hide_a_reused_key(office):
+    path = f"{office.person}/last-day"
+    assert (await office.node.post(path, {"last_day": None}, office.admin, Idempotency_Key="once")).ok
+    await office.send_list(leaves=2)
+    again = await office.node.post(path, {"last_day": office.day(2)}, office.admin, Idempotency_Key="once")
+    await expect_problem(again, 422, "key-reused")
+
+
+@pytest.mark.parametrize(
+    ("table", "is_expected"),
+    [
+        ("{export}", False),
+        ("login,id,email\nbob,{bob_id},\n", False),
+        ("login,id\nbob,17\n", True),
+        ("login,id,employee id\nbob,17,E17\n", True),
+    ],
+)
+async def test_list_blocks_somebody_missing_unless_only_an_export_named_them(office, table, is_expected):
+    export = await (await office.node.get(f"{EXPORT}?what=people", office.admin)).text()
+    if table != "{export}":
+        table += "alice\n" + OTHERS.replace(",active,", "")
+    view = await import_table(
+        office.node, "people", table.format(export=export, bob_id=office.bob_id), **SYNC
+    )
+    assert view["lines"] == []
+    await office.send_list(sync=True)
+    assert bool((await office.get(f"{USERS}/{office.bob_id}", office.admin))["blocked_at"]) == is_expected
+
+
 # --- roles ---
 
 
@@ -286,6 +326,7 @@ async def test_member_is_told_an_administrators_date_and_is_promised_nothing_lat
     )
     if is_listed_first:
         await office.send_list(leaves=2)
+        await office.set_last_day(None)
     await office.set_last_day(2)
     assert (await office.get("/api/v1/me"))["last_day"] == office.day(2)
     assert await bell(office) == [("user.last-day-set", office.day(2))]

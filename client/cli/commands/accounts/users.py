@@ -269,14 +269,26 @@ def last_day(who: str, day: str | None, clear: bool) -> None:
 
     async def work(client: Client) -> list[str]:
         user_id = await find_user_id(client, who)
+        earlier_day = await _last_day_of(client, user_id) if day else None
         await client.people.set_last_day(user_id, day)
         if not day:
-            return []
-        return [*await _later_holdings(client, user_id, day), *await secret_lines(client, user_id)]
+            return [f"{who} has no last day."]
+        lines = [f"The last day of {who} is {day}."]
+        if day == earlier_day:
+            lines = [
+                f"Nothing changed: the last day of {who} was already {day}.",
+                "A staff list's date stays hidden from the member until you clear it and set it again.",
+            ]
+        return [*lines, *await _later_holdings(client, user_id, day), *await secret_lines(client, user_id)]
 
-    lines = context.run(work, explain=hints.advise)
-    message = f"The last day of {who} is {day}." if day else f"{who} has no last day."
-    context.show({"user": who, "last_day": day}, message, *lines)
+    context.show({"user": who, "last_day": day}, *context.run(work, explain=hints.advise))
+
+
+async def _last_day_of(client: Client, user_id: str) -> str | None:
+    try:
+        return (await client.people.user(user_id)).last_day
+    except Refused:
+        return None  # The change itself reports the refusal.
 
 
 async def _later_holdings(client: Client, user_id: str, day: str) -> list[str]:
