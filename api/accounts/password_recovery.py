@@ -21,6 +21,7 @@ from deskraft.api.core.transport.responses import empty_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.addresses import (
+    is_after_last_day,
     is_released,
     listed_address,
     opens_by_address,
@@ -149,7 +150,9 @@ async def check(context: RequestContext, body: ResetCodeBody) -> web.Response:
     pending = state.accounts.resets_by_hash.get(hash_of(code))
     if pending is None:
         _by_operator_code(context, state, code)
-    elif pending.asked_at_ms + RESET_MS <= context.services.replica.now_ms():
+    elif pending.asked_at_ms + RESET_MS <= context.services.replica.now_ms() or is_after_last_day(
+        state, pending.user_id
+    ):
         raise ApiError("reset-ended")
     return empty_response(context.index)
 

@@ -24,23 +24,42 @@ PAUSE_WORK = 6  # Work units for rewriting one user's settings and ending the us
 def pause(tables: Tables, context: ApplyContext, user_id: str, cause: PauseCause) -> None:
     """Act on a sign: pause the account's address, and end the links, invitations and codes that it was sent.
 
-    Call this before a block takes effect. The invitations to a leaver's address are meant for its next owner,
-    and stay.
+    Call this before a block takes effect. A leaver's address keeps its invitations and waiting sign-ons,
+    because they are its next owner's. A waiting sign-on stays too if the sign is a provider's claim, because
+    that claim is the next owner's.
     """
     settings = tables.notifications.settings.get(user_id)
+    if cause != "provider" and not addresses.has_left(tables, user_id):
+        _end_applicants(tables, context, tables.accounts.address_in_list(user_id))
+        if settings is not None and (settings.confirmed or settings.imported):
+            _end_applicants(tables, context, settings.address)
     if tables.version < gates.ADDRESS_PAUSED or settings is None:
         return
     if not (settings.confirmed or settings.imported):
         _pause_listed(tables, settings)
         return
     if not addresses.has_left(tables, user_id):
-        end_invitations(tables, context, settings.address)
+        _end_invitations(tables, context, settings.address)
     put_pause(tables, context, settings, cause)
     if cause != "block" and not settings.pause:
         announce_pause(tables, context, user_id)
 
 
-def end_invitations(tables: Tables, context: ApplyContext, address: str) -> None:
+def end_other_ways_in(tables: Tables, context: ApplyContext, address: str) -> None:
+    """End an address's invitations and waiting sign-ons, because its reader has used one invitation."""
+    _end_invitations(tables, context, address)
+    _end_applicants(tables, context, address)
+
+
+def _end_applicants(tables: Tables, context: ApplyContext, address: str) -> None:
+    """End the waiting sign-ons that claim the address. They would be taken for its next owner's."""
+    if tables.version >= gates.APPLICANT_ENDS_WITH_ADDRESS:
+        for applicant in tuple(tables.sso.applicants_by_address.get(address.lower(), {}).values()):
+            context.work += PAUSE_WORK
+            tables.sso.drop_applicant(applicant)
+
+
+def _end_invitations(tables: Tables, context: ApplyContext, address: str) -> None:
     """End the invitations to register that were mailed to the address."""
     for invitation_id in tuple(tables.registration.by_address.get(address.lower(), ())):
         context.work += PAUSE_WORK
@@ -139,6 +158,8 @@ def release(tables: Tables, context: ApplyContext, user_id: str, address: str) -
     updates the listing.
     """
     require_code(tables, user_id, address)
+    if not addresses.has_left(tables, user_id):
+        _end_applicants(tables, context, address)
     settings = tables.notifications.settings.get(user_id)
     if settings is None or not address or settings.address.lower() != address.lower():
         return

@@ -128,7 +128,7 @@ def reset_advice(state: State, user_id: str, advice: Advice) -> MailContent:
     language = _language_of(state, user_id, advice)
     texts = _WORDS[language]
     opening = texts.in_doubt
-    if not advice.held_row and not addresses.is_in_doubt(state, user_id):
+    if not advice.held_row and not addresses.opens_nothing(state, user_id):
         settings = state.notifications.settings[user_id]
         address = recipient(state, user_id, advice)
         if addresses.is_former(settings, address):

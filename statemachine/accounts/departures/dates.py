@@ -25,6 +25,17 @@ def today(tables: Tables, context: ApplyContext) -> int:
     return date_at(westernmost_zone(tables, context) or _UTC, context.now_ms)
 
 
+def has_listed_day_ended(tables: Tables, user_id: str, now_ms: int) -> bool:
+    """Return whether a list's last day has ended in every space, but has caused no block yet."""
+    departure = tables.departures.by_user.get(user_id)
+    if departure is None or not departure.by_list or departure.has_ended:
+        return False
+    context = ApplyContext(0, now_ms)
+    has_ended = departure.last_day < today(tables, context)
+    tables.meter.charge(context.work)
+    return has_ended
+
+
 def block_ms(tables: Tables, context: ApplyContext, day: int, *, by_list: bool) -> int:
     """Return the time at which a last day blocks the account: when it has ended in every space.
 

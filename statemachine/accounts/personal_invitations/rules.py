@@ -167,7 +167,7 @@ def accept_invitation(
     if invitation.address and invitation.address == tables.notifications.imported_address(user_id):
         address_changes.confirm_imported(tables, context, user_id, invitation.language)
     if tables.version >= gates.INVITATION_ENDS_SPARES:
-        address_changes.end_invitations(tables, context, invitation.address)
+        address_changes.end_other_ways_in(tables, context, invitation.address)
     audit.record(
         tables, context.index, position, invitation.by_user_id, "invitation-used", user_id, invitation.id
     )

@@ -26,6 +26,8 @@ class SsoStore:
         self.by_user: dict[str, dict[str, LinkedIdentity]] = {}  # Keyed by user id, then provider id.
         self.by_provider: dict[str, dict[str, LinkedIdentity]] = {}  # Keyed by provider id, then subject.
         self.by_sid: dict[tuple[str, str], dict[str, None]] = {}  # Session ids, keyed by (provider id, sid).
+        # Keyed by claimed address in lower case, then (provider id, subject).
+        self.applicants_by_address: dict[str, dict[tuple[str, str], Applicant]] = {}
 
     @property
     def break_glass(self) -> tuple[str, ...]:
@@ -68,7 +70,8 @@ class SsoStore:
         """Add or replace a linked identity, and remove its subject from the applicants."""
         self._note_activity(identity.user_id)
         key = identity.provider_id, identity.subject
-        self.applicants.pop(key, None)
+        if key in self.applicants:
+            self.drop_applicant(self.applicants[key])
         self.identities[key] = identity
         self.by_user.setdefault(identity.user_id, {})[identity.provider_id] = identity
         self.by_provider.setdefault(identity.provider_id, {})[identity.subject] = identity
@@ -89,13 +92,23 @@ class SsoStore:
 
         An existing applicant is not updated, so that the data an administrator reviews never changes.
         """
-        self.applicants.setdefault((applicant.claims.provider_id, applicant.claims.subject), applicant)
+        key = applicant.claims.provider_id, applicant.claims.subject
+        if key in self.applicants:
+            return
+        self.applicants[key] = applicant
+        for address in applicant.claims.addresses:
+            self.applicants_by_address.setdefault(address, {})[key] = applicant
         if len(self.applicants) > MAX_APPLICANTS:
-            del self.applicants[next(iter(self.applicants))]
+            self.drop_applicant(next(iter(self.applicants.values())))
 
     def drop_applicant(self, applicant: Applicant) -> None:
         """Delete an applicant from the approval queue."""
-        del self.applicants[applicant.claims.provider_id, applicant.claims.subject]
+        key = applicant.claims.provider_id, applicant.claims.subject
+        del self.applicants[key]
+        for address in applicant.claims.addresses:
+            del self.applicants_by_address[address][key]
+            if not self.applicants_by_address[address]:
+                del self.applicants_by_address[address]
 
     def add_session(self, origin: ProviderSession) -> None:
         """Record which provider opened a session."""

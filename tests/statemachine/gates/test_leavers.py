@@ -3,16 +3,18 @@
 import pytest
 
 from deskraft.statemachine.accounts.departures.model import Leaving
-from deskraft.statemachine.accounts.users.model import Listing
+from deskraft.statemachine.accounts.users.model import Listing, SetBlocked
 from deskraft.statemachine.booking.bookings.model import BookingCancelled
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.limits import DESKS_HELD_MS
 from scripts.tools.model.builders import DAY_MS
+from tests.statemachine.support.account_model import Life
 from tests.statemachine.support.offices import LargeOffice
 from tests.statemachine.support.spaces import DATE
 from tests.statemachine.support.worlds import advance_to, drain, send_for_code, send_ok
 
+ADA = "ada@corp.example"
 before_and_after = pytest.mark.parametrize(("version", "is_new"), [(12, False), (13, True)])
 
 
@@ -44,3 +46,20 @@ def test_desk_at_which_a_leaver_checked_in_is_not_freed(version, is_new):
     assert world.state.departures.by_user["ann"].stage == "desks-freed"
     events = [type(event) for _, _, event in world.state.feed.after((0, 0), 100)]
     assert (BookingCancelled not in events) == is_new
+
+
+@before_and_after
+def test_mailbox_opens_no_account_after_a_lists_last_day(version, is_new):
+    life = Life(version)
+    assert life.do(listed("ada", DATE, ADA)).ok
+    life.world.now_ms += DAY_MS
+    assert life.sign_on(ADA, "new", marked=True).code == ("sso-approval-needed" if is_new else "ok")
+
+
+@before_and_after
+def test_block_ends_the_waiting_sign_on_of_its_address(version, is_new):
+    life = Life(version)
+    assert life.do(listed("ada", 0, ADA)).ok
+    assert life.sign_on(ADA, "new", marked=False).code == "sso-approval-needed"
+    assert life.do(SetBlocked("ada", True)).ok
+    assert (not life.world.state.sso.applicants) == is_new

@@ -101,7 +101,7 @@ def report(
         ]
     if doubted := [person.login for person in skipped if person.reason != "paused"]:
         lines.append(f"Skipped until you settle the staff list's rows that wait: {', '.join(doubted)}.")
-    return lines or ["No one was invited: they have joined, are blocked, or have a valid invitation."]
+    return lines or ["No one was invited: they have joined or left, are blocked, or have a valid invitation."]
 
 
 def _invited(invitations: list[PersonalInvitation], links_file: Path | None) -> list[str]:
