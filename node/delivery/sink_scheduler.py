@@ -13,7 +13,7 @@ against the event, and only the start of the outage is recorded, so a sink can b
 sink that is reachable but fails gets fewer concurrent attempts, and its events are scheduled for retry individually.
 
 **Retry times** are in log time, which stands still after a majority's clocks ran ahead and were corrected. So a retry is also
-due once this leader has waited out its delay on the monotonic clock.
+due once this leader has waited out its delay on the monotonic clock, or when the webhook's URL changes.
 
 **Urgent events**, such as a code that its recipient is waiting for, start before all others, even earlier events of the same subject.
 
@@ -74,6 +74,8 @@ class SinkScheduler:
         self._away_cap_seconds = away_cap_seconds
         self._sequence = sink.turn
         self._revision = sink.revision
+        self._url = _url_of(sink)
+        self._sent_to_old_url: set[EventPosition] = set()  # The attempts in flight when the URL changed.
         self._erasures = -1  # The feed's count of account erasures when events were last examined.
         self._examined = sink.cursor
         self._passed = 0  # The number of filtered-out events since the cursor last moved.
@@ -210,6 +212,10 @@ class SinkScheduler:
             self._held_order = [(place, to_public_event(held[place].event).subject) for place in sorted(held)]
             delays = {(place, row.attempts): (row.due_ms - now_ms) / 1000 for place, row in held.items()}
             self._due_at = {retry: self._due_at.get(retry, now + delay) for retry, delay in delays.items()}
+        if _url_of(sink) != self._url:
+            self._url, self._sent_to_old_url = _url_of(sink), set(self._flying)
+            self._due_at = dict.fromkeys(self._due_at, now)
+            self._away, self._quiet_until = 0, -inf
         passed = [place for place in self._ahead if place <= sink.cursor]
         for place in passed:
             del self._ahead[place]
@@ -240,6 +246,10 @@ class SinkScheduler:
         """Record the result of an attempt, and adjust the sink's backoff and concurrency."""
         if self._flying.pop(flight.place, None) is not flight:
             return
+        if flight.place in self._sent_to_old_url:
+            self._sent_to_old_url.remove(flight.place)
+            if not isinstance(result, Delivered):
+                return  # The event is still due, so the new URL gets it at once.
         if isinstance(result, Retry) and result.away and result.counts:
             # No backoff starts, or this event's retry would be due again before another event had its turn.
             self._trouble = _line(result.why) or "away"
@@ -385,6 +395,10 @@ class _SettlementBuilder:
         pause_ms = max(int(pause_ms * self._rng.uniform(*JITTER)), result.after_ms or 0)
         self.held.append(HoldBack(flight.place, flight.attempt, self.now_ms + pause_ms, why))
         return True
+
+
+def _url_of(sink: Sink) -> tuple[str, bytes] | None:
+    return None if sink.webhook is None else (sink.webhook.url, sink.webhook.sealed_url)
 
 
 def _is_full(state: State, sink: Sink) -> bool:

@@ -23,7 +23,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.delivery.notifications.rules import is_urgent
 from deskraft.statemachine.delivery.sinks import rules
-from deskraft.statemachine.delivery.sinks.model import ReplayLetters, SetSink, SinkKind
+from deskraft.statemachine.delivery.sinks.model import ReplayLetters, ReviseWebhook, SetSink, SinkKind
 from deskraft.statemachine.limits import MAX_HELD_EVENTS
 from scripts.tools.members.outbox_world import HANGS, Desk, book, misordered, wanted, with_hooks
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
@@ -116,6 +116,24 @@ def test_failing_event_blocks_only_later_events_about_same_entity() -> None:
     desk.run(1)
     assert desk.heard[-1] == ("hook", first)
     assert (world.state.outbox.held["hook"], world.state.outbox.dead_letters["hook"]) == ({}, {})
+
+
+@pytest.mark.parametrize("failure", [Retry("HTTP 500"), Retry("refused", away=True), HANGS])
+def test_changed_url_is_tried_at_once_but_another_change_keeps_the_backoff(failure: Result | str) -> None:
+    world = with_hooks("hook")
+    place = book(world)
+    desk = Desk(world, lambda _: failure)
+    while len(desk.tried) < 6:
+        desk.turn(1)
+    desk.run(1)
+    desk.answer = lambda _: Delivered()
+    url = world.state.outbox.sinks["hook"].webhook.url
+    assert world.do(ReviseWebhook("hook", url, "Doors", (), ()), session="s-root").ok
+    desk.run(1)
+    assert desk.heard == []
+    assert world.do(ReviseWebhook("hook", f"{url}new", "Doors", (), ()), session="s-root").ok
+    desk.run(10 if failure is HANGS else 1)  # An attempt in flight ends first.
+    assert desk.heard == [("hook", place)]
 
 
 def test_rejected_event_becomes_dead_letter_without_retry() -> None:

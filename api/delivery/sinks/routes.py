@@ -32,6 +32,7 @@ from deskraft.statemachine.delivery.sinks.model import (
     SetSink,
     Sink,
 )
+from deskraft.statemachine.delivery.sinks.undelivered import PendingRetry
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
@@ -184,7 +185,7 @@ def _place(event_id: str, at: int) -> EventPosition:
 async def sink_view(context: RequestContext, sink: Sink) -> SinkView:
     """Return the admin API view of a sink, without its signing keys."""
     state = context.services.replica.state
-    retries = state.outbox.held.get(sink.id, {})
+    retries, now_ms = state.outbox.held.get(sink.id, {}), context.services.replica.now_ms()
     return SinkView(
         id=sink.id,
         kind=sink.kind,
@@ -199,11 +200,19 @@ async def sink_view(context: RequestContext, sink: Sink) -> SinkView:
         dropped=sink.dropped,
         troubled_since=instant_of_ms(sink.troubled_ms) if sink.troubled_ms else None,
         why=current_error(state, sink),
-        next_attempt_at=instant_of_ms(min(row.due_ms for row in retries.values())) if retries else None,
+        next_attempt_at=instant_of_ms(max(_next_due_ms(retries), now_ms)) if retries else None,
         revision=sink.revision,
         url=webhook_url(context, sink.id, sink.webhook) if sink.webhook is not None else None,
         pending=await pending_count(state, sink),
     )
+
+
+def _next_due_ms(retries: dict[EventPosition, PendingRetry]) -> int:
+    """Return when the next retry is due. An event waits for the earlier events of its subject."""
+    first_due: dict[str, int] = {}
+    for place in sorted(retries):
+        first_due.setdefault(to_public_event(retries[place].event).subject, retries[place].due_ms)
+    return min(first_due.values())
 
 
 async def _shown(context: RequestContext, outcome: Outcome) -> web.Response:

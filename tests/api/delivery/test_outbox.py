@@ -1,10 +1,11 @@
 """Tests for the admin routes that manage outbox sinks and dead letters."""
 
+from datetime import datetime
 from typing import Any
 
 import pytest
 
-from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
+from deskraft.statemachine.delivery.sinks.model import HoldBack, MoveToDeadLetter
 from tests.api.conftest import Node, expect_problem
 from tests.api.support.bookings import book_two_hours
 from tests.api.support.delivery import last_event_position, settle_sink
@@ -68,6 +69,21 @@ async def test_dead_letters_are_shown_replayed_and_dropped(node: Node) -> None:
     assert (view["held"], view["dead_letters"], view["next_attempt_at"] is not None) == (1, 0, True)
     metrics = await (await node.get("/metrics")).text()
     assert f'deskraft_outbox_held{{sink="{sink_id}",kind="webhook"}} 1' in metrics
+
+
+async def test_next_attempt_ignores_an_event_that_waits_behind_another_and_is_never_past(node: Node) -> None:
+    token = await node.admin()
+    sink_id = await created(node, token)
+    await book_two_hours(node, token, "A1")
+    (booking_id,), booked = node.replica.state.bookings.by_id, last_event_position(node)
+    assert (await node.post(f"/api/v1/bookings/{booking_id}/cancel", {}, token)).ok
+    cancelled, now_ms = last_event_position(node), node.replica.now_ms()
+    held = HoldBack(booked, 1, now_ms + 60_000, "answered 500"), HoldBack(cancelled, 0, now_ms, "")
+    assert (await settle_sink(node, sink_id, cursor=cancelled, held=held)).ok
+    for seconds, due_ms in ((30, now_ms + 60_000), (60, now_ms + 90_000)):
+        node.replica.advance(seconds)
+        view = await (await node.get(f"{SINKS}/{sink_id}", token)).json()
+        assert datetime.fromisoformat(view["next_attempt_at"]).timestamp() == due_ms // 1000
 
 
 async def test_disabled_gauge_is_set_for_a_gone_receiver_but_not_for_a_pause(node: Node) -> None:
