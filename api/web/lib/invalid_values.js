@@ -15,12 +15,12 @@ const REASONS = [
   ["other-account", /another account/],
   ["past", /today or a later date/],
   ["span", /at most (\d+) days/],
-  ["order", /must (?:not be before|be after)/],
+  ["order", /must (?:not be before|be after (?!today))/],
   ["no-weekday", /must include a day/],
   ["overlap", /overlaps/],
-  ["date", /must be a date/],
-  ["long", /(?:`str` of length <=|have 1 to|have at most|longer than) (\d+)/],
-  ["many", /(?:`array` of length <=|contain at most|but at most|^at most|series more than) (\d+)/],
+  ["date", /must be a date|must be after today/],
+  ["long", /(?:`str` of length <=|have 1 to|have at most(?! \d+ attendees)|longer than) (\d+)/],
+  ["many", /(?:`array` of length <=|(?:contain|have|but|^) ?at most|series more than) (\d+)/],
   ["missing", /is (?:missing|blank|required)|length >= 1$|at least one/],
   ["low", /(?:` >=|or at least) (-?\d+)/],
   ["high", /` <= (\d+)/],
@@ -34,6 +34,8 @@ const REASONS = [
 ];
 
 const stepsOf = ({ pointer }) => pointer.split("/").slice(1);
+// The API's form of an instant is not what the user has typed.
+const isName = (value) => typeof value === "string" && !/^$|^\d{4}-\d\d-\d\dT/.test(value);
 const isIndex = (step) => /^\d+$/.test(step);
 
 /** Return the field of the topmost dialog, or else of the screen, that holds a refused value or its list. */
@@ -54,7 +56,7 @@ function subjectOf(error, sent) {
   if (steps.some(isIndex)) {
     const item = valueAt(steps.slice(0, steps.findLastIndex(isIndex) + 1));
     const names = [item?.name ?? item?.label ?? item?.zone, valueAt(steps)];
-    return [...new Set(names)].filter((name) => name && typeof name === "string").join(", ");
+    return [...new Set(names)].filter(isName).join(", ");
   }
   const label = fieldOf(error)?.labels[0];
   return label && find(label, "span")?.textContent;
