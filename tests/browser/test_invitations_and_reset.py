@@ -125,3 +125,46 @@ async def test_new_member_reaches_book_before_her_language_is_saved(node, open_p
     await expect(stage(page)).to_be_visible()
     async with page.expect_response(lambda response: response.request.post_data == '{"language":"ru"}'):
         may_answer.set()
+
+
+async def open_log_in(node, open_page):
+    page = await open_page("about:blank", language="en", device="phone")
+    await set_clock(page, node)
+    await page.goto(str(node.client.make_url("/")))
+    await page.locator("#login").click()
+    return page
+
+
+async def enter_code_after_a_typo(page, code):
+    for typed in (code[:-1], code):
+        await page.get_by_label("Link or code").fill(typed)
+        async with page.expect_response("**/check"):
+            await page.get_by_role("button", name="Continue").click()
+        await expect(page.locator("main [aria-busy]")).to_have_count(0)
+    await page.locator("main [name=new]").fill(NEW_PASSWORD)
+
+
+@pytest.mark.parametrize("registration", ["open", "closed"])
+async def test_log_in_dialog_leads_to_the_field_for_an_invitations_code(node, open_page, registration):
+    admin = await node.admin()
+    await import_people(node, admin)
+    invitation = (await invite_people(node, admin))["ada.lovelace"]
+    assert (await node.patch("/api/v1/admin/settings", {"registration": registration}, admin)).ok
+    page = await open_log_in(node, open_page)
+    await page.get_by_role("button", name="I have an invitation code").click()
+    await enter_code_after_a_typo(page, invitation["code"])
+    await page.keyboard.press("Enter")
+    await expect(stage(page)).to_be_visible()
+    await node.tokens("ada.lovelace", NEW_PASSWORD)
+
+
+async def test_forgotten_password_is_reset_by_a_typed_code(node, open_page):
+    await open_mail_sink(node)
+    await register_with_trusted_address(node)
+    assert (await node.post("/api/v1/auth/reset", {"login": "alice"})).status == 202
+    page = await open_log_in(node, open_page)
+    await page.get_by_role("button", name="Forgot your password?").click()
+    await enter_code_after_a_typo(page, mailed_reset_code(node))
+    await page.get_by_role("button", name="Change password").click()
+    await expect(page.get_by_role("dialog")).to_contain_text("Password changed")
+    await node.tokens("alice", NEW_PASSWORD)

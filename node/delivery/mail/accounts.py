@@ -18,6 +18,7 @@ class _Words(NamedTuple):
     unsigned: str
     account_ready: str
     choose_first: str
+    enter_invitation: str  # Where on the page to enter the code, if the email has no link.
     accept_command: str
     once: str
     register: str
@@ -30,6 +31,7 @@ class _Words(NamedTuple):
     applicants: tuple[str, str, str]  # The subject line, the opening sentence and the button's label.
     choose: str
     reset_once: str
+    enter_reset: str
     reset_command: str
     reset_ignore: str
     changed: dict[type, tuple[str, str]]
@@ -43,10 +45,11 @@ _WORDS: dict[Language, _Words] = {
         account_ready="Your account is ready. Choose a password, then log in with this email address or as {login}.",
         unsigned="You are invited to book desks at {organisation}.",
         choose_first="Choose a password",
-        accept_command="To use it, run: deskraft invitation accept -- {code}",
+        enter_invitation="On the booking site, press “Log in”, then “I have an invitation code”, and enter the code.",
+        accept_command="Or run: deskraft invitation accept -- {code}",
         once="This invitation can be used once and expires in {time}.",
         register="Create an account",
-        by_command="To use it, run: deskraft register LOGIN --invitation {code}",
+        by_command="Or run: deskraft register LOGIN --invitation {code}",
         ignore="If you did not request this, ignore this email. No account will be created.",
         not_me=("If you did not request this, let us know and we will stop emailing this address for six months.", "This was not me"),
         reset=("Choose a new password", "We received a request to reset the password for {login}."),
@@ -58,8 +61,9 @@ _WORDS: dict[Language, _Words] = {
             "See who is waiting",
         ),
         choose="Choose a new password",
-        reset_once="This link can be used once and expires in {time}. You will be logged out everywhere.",
-        reset_command="Run: deskraft forgot --code {code}",
+        reset_once="This email can be used once and expires in {time}. You will be logged out everywhere.",
+        enter_reset="On the booking site, press “Log in”, then “Forgot your password?”, and enter the code under “With a code”.",
+        reset_command="Or run: deskraft forgot --code {code}",
         reset_ignore="If you did not request this, ignore this email. Your password will not change.",
         changed={
             FactorsChanged: (
@@ -83,10 +87,11 @@ _WORDS: dict[Language, _Words] = {
         account_ready="Аккаунт для вас уже создан. Придумайте пароль и входите по этому адресу почты или как {login}.",
         unsigned="Вас приглашают бронировать рабочие места: {organisation}.",
         choose_first="Придумать пароль",
-        accept_command="Чтобы воспользоваться им, выполните команду: deskraft invitation accept -- {code}",
+        enter_invitation="На сайте бронирования нажмите «Войти», затем «У меня есть код приглашения» и введите код.",
+        accept_command="Или выполните команду: deskraft invitation accept -- {code}",
         once="Приглашение одноразовое. Срок действия: {time}.",
         register="Создать аккаунт",
-        by_command="Чтобы воспользоваться им, выполните команду: deskraft register LOGIN --invitation {code}",
+        by_command="Или выполните команду: deskraft register LOGIN --invitation {code}",
         ignore="Если вы не регистрировались, проигнорируйте это письмо: аккаунт не будет создан.",
         not_me=("Если вы не регистрировались, сообщите нам, и мы на полгода прекратим отправку писем на этот адрес.", "Это не я"),
         reset=("Придумайте новый пароль", "Мы получили запрос на сброс пароля для аккаунта {login}."),
@@ -98,8 +103,9 @@ _WORDS: dict[Language, _Words] = {
             "Посмотреть, кто ждёт",
         ),
         choose="Придумать новый пароль",
-        reset_once="Ссылка одноразовая. Срок действия: {time}. Все сеансы будут завершены.",
-        reset_command="Выполните команду: deskraft forgot --code {code}",
+        reset_once="Письмом можно воспользоваться один раз. Срок действия: {time}. Все сеансы будут завершены.",
+        enter_reset="На сайте бронирования нажмите «Войти», затем «Забыли пароль?» и введите код в разделе «По коду».",
+        reset_command="Или выполните команду: deskraft forgot --code {code}",
         reset_ignore="Если вы не запрашивали сброс, проигнорируйте это письмо: пароль останется прежним.",
         changed={
             FactorsChanged: (
@@ -156,7 +162,7 @@ def inviting(
     not_me = Fact(link, not_me_url) if asked and not_me_url else None
     remarks = [texts.once.format(time=length(language, minutes))]
     if not page_url:
-        remarks.append(texts.by_command.format(code=secret))
+        remarks[:0] = texts.enter_invitation, texts.by_command.format(code=secret)
     if asked:
         remarks.append(ignore if not_me else texts.ignore)
     page = Fact(texts.register, f"{page_url}/#/join?invitation={secret}") if page_url else None
@@ -178,7 +184,7 @@ def personal_invitation(
     texts = _WORDS[language]
     remarks = [texts.once.format(time=length(language, minutes))]
     if not page_url:
-        remarks.append(texts.accept_command.format(code=secret))
+        remarks[:0] = texts.enter_invitation, texts.accept_command.format(code=secret)
     page = Fact(texts.choose_first, f"{page_url}/#/join?invitation={secret}") if page_url else None
     subject, opening = _invited(texts, inviter)
     return MailContent(
@@ -197,7 +203,7 @@ def resetting(language: Language, secret: str, login: str, page_url: str) -> Mai
     subject, opening = texts.reset
     remarks = [texts.reset_once.format(time=length(language, RESET_MS // 60_000)), texts.reset_ignore]
     if not page_url:
-        remarks.insert(0, texts.reset_command.format(code=secret))
+        remarks[:0] = texts.enter_reset, texts.reset_command.format(code=secret)
     page = Fact(texts.choose, f"{page_url}/#/reset?code={secret}") if page_url else None
     opening = opening.format(login=login)
     return MailContent(

@@ -2,10 +2,12 @@
 
 import re
 
+import pytest
+
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecrets, hash_of
 from deskraft.node.delivery.brand import Brand
-from deskraft.node.delivery.mail.accounts import Inviter, personal_invitation
+from deskraft.node.delivery.mail.accounts import Inviter, inviting, personal_invitation, resetting
 from deskraft.node.delivery.mail.address_confirmation import AddressCodes
 from deskraft.node.delivery.mail.layout import plain_of
 from deskraft.node.delivery.transports.mail import MailTransport
@@ -32,6 +34,7 @@ from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, mail_server
+from tests.api.support.page_files import load_translations
 from tests.node.transports.support.mail import SECRET, Post
 from tests.statemachine.support.accounts import log_in
 
@@ -88,6 +91,18 @@ def test_invitation_email_shows_cli_command_only_if_no_web_url_is_configured() -
     )
     assert "deskraft " in without_page and "#/join" not in without_page
     assert "deskraft " not in with_page and f"{PAGE}/#/join?invitation=c0de" in with_page
+
+
+@pytest.mark.parametrize("language", ["en", "ru"])
+def test_email_without_a_link_names_the_pages_way_to_the_field_for_its_code(language) -> None:
+    texts, inviter = load_translations(language), Inviter("HQ", "root")
+    for content, keys in (
+        (inviting(language, "c0de", 60, inviter, ""), ["app.haveCode"]),
+        (personal_invitation(language, "c0de", 60, inviter, "", login="ada"), ["app.haveCode"]),
+        (resetting(language, "c0de", "ada", ""), ["app.forgot", "reset.byCode"]),
+    ):
+        labels = re.findall("[“«](.+?)[”»]", " ".join(content.remarks))
+        assert labels == [texts[key] for key in ("app.logIn", *keys)]
 
 
 async def test_registration_mail_has_opt_out_link_or_else_cli_command() -> None:

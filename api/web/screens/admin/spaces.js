@@ -1,32 +1,60 @@
 // The admin list of spaces, with the setup checklist and the actions that create and delete a space.
 
 import { load } from "../../lib/components.js";
-import { confirmDialog } from "../../lib/dialog.js";
+import { confirmDialog, stillWanted } from "../../lib/dialog.js";
 import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { adminPath, api } from "../../lib/requests.js";
+import { adminPath, api, filled } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { button, openButton, toast } from "../../lib/ui.js";
 import { failureWarnings, readFailures } from "../cluster/failures.js";
-import { folded, form, frame, hoursText, href, readSpace, seatsText, section, t } from "./common.js";
+import { change, folded, form, frame, hoursText, href, readSpace, seatsText, section, t } from "./common.js";
+import { FIRST_LIMITS } from "./facts.js";
+import { readSettings } from "./organisation.js";
 import { matchSeats, placeFields } from "./places.js";
 import { checklistCard, readProgress, welcomeCard } from "./setup/checklist.js";
+import { isCoworking } from "./setup/kinds.js";
+import { saleField, saleOf } from "./setup/rules.js";
 import { createSpace, hoursFields, nameFields, newDraft, reviseSpace } from "./space_fields.js";
 
+/**
+ * Build the question what a new space sells, or resolve with null if nothing is sold here. An existing space gives the
+ * preset, and how far ahead members book. `save(held)` stores both.
+ */
+async function saleQuestion() {
+  const [settings, { spaces, setup }] = await Promise.all([readSettings(), readProgress()]);
+  const own = spaces.filter(({ space, retired }) => !retired && space.id !== setup.placeholder_space_id);
+  const model = (own.find(({ space }) => space.policy.passes_required) ?? own[0])?.space;
+  if (!isCoworking(settings) && !model?.policy.passes_required) return null;
+  const { node, read } = saleField(model ? saleOf(model.policy) : "hours");
+  if (model) node.append(el("p", { class: "note", text: t("newSpaceSale", { name: model.name }) }));
+  const horizonOf = (policy) => filled({ horizon_days: policy?.horizon_days });
+  const ofRooms = model?.room_policy?.horizon_days && { room_policy: horizonOf(model.room_policy) };
+  const save = (held) =>
+    change(held, {
+      body: { policy: { ...read(), ...horizonOf(model?.policy ?? FIRST_LIMITS) }, ...ofRooms },
+      title: t("tab.rules"),
+    });
+  return { node, save };
+}
+
 async function create() {
+  const sale = await stillWanted(saleQuestion());
   const [names, hours, list] = [nameFields(newDraft()), hoursFields(newDraft()), placeFields()];
   /** @type {any} */
   let held = null;
   await form({
     title: t("newSpace"),
     send: t("create"),
-    content: [...names.nodes, ...hours.nodes, list.node],
+    content: [...names.nodes, ...hours.nodes, list.node, sale?.node],
     work: async () => {
       hours.check();
       const draft = { ...names.read(), ...hours.read() };
       held ??= await createSpace(draft, list.read());
       // Lock the seat list: if a later request fails, the retry reuses the space just created.
       list.node.disabled = true;
+      // The sale comes first, so that a refusal of the seats does not leave the space free.
+      if (sale && !(await sale.save(held))) return null;
       if (!(await matchSeats(held, list.read()))) return null;
       held = await readSpace(held.id);
       return reviseSpace(held, draft);

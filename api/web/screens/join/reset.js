@@ -11,6 +11,7 @@ import { go } from "../../lib/route.js";
 import { needLogIn, user } from "../../lib/session.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { formCard, newPasswordField } from "../account/password.js";
+import { codeCard } from "./code.js";
 
 const PATH = "/api/v1/auth/reset";
 
@@ -32,13 +33,14 @@ function resetRequestCard() {
   return made;
 }
 
-/** Build the form that requests a reset link, or an explanation if reset by email is unavailable. */
+/** Build the form that requests a reset email, or say that there is none. An operator can give out a code too. */
 async function offerLink() {
   const options = await authOptions();
   const instead = options.passwords ? "reset.noMail" : "reset.noPasswords";
-  return options.password_by_mail
+  const request = options.password_by_mail
     ? resetRequestCard()
     : card("reset", translate("app.forgot"), el("p", { text: translate(instead) }));
+  return [request, options.passwords && codeCard("reset", "code")];
 }
 
 /** Build the notice about a link that is no longer valid, and the way to get another. */

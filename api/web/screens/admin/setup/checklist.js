@@ -35,12 +35,12 @@ function tasksOf({ spaces, unlimited, setup }) {
     { name: "people", done: setup.has_members, link: href("people") },
     { name: "factor", done: setup.has_second_factor, link: hash("account", { part: "security" }) },
     { name: "address", done: setup.has_public_url, code: `public_url: ${SITE}` },
-    { name: "mail", done: setup.has_mail, code: SMTP_EXAMPLE },
+    { name: "mail", done: setup.has_mail, code: SMTP_EXAMPLE, needsAddress: !setup.has_public_url },
     { name: "backups", done: setup.has_backups, code: BACKUPS },
   ];
 }
 
-function item({ name, done, link = "", code = "" }) {
+function item({ name, done, link = "", code = "", needsAddress = false }) {
   const mark = el("span", { class: "setup-mark" }, done && icon("check"));
   const title = el(
     "h3",
@@ -55,6 +55,7 @@ function item({ name, done, link = "", code = "" }) {
       el("summary", { text: t("setup.how") }),
       el("p", { text: t(`task.${name}.how`) }),
       el("pre", { text: code }),
+      needsAddress && el("p", { text: t("task.mail.needsAddress", { task: t("task.address") }) }),
     );
   return el(
     "li",

@@ -45,19 +45,20 @@ function registrationFields(settings, chosen, hasMail) {
   };
 }
 
-function saleOf(policy) {
+export function saleOf(policy) {
   if (!policy.passes_required) return "nothing";
   return policy.desks_by_hour ? "hours" : "days";
 }
 
-function saleField(chosen, limits) {
+/** Build the question what a space sells. `onDays()` is called when the user chooses days. */
+export function saleField(chosen, onDays = () => {}) {
   const options = Object.keys(SALES).map((value) => ({
     value,
     title: t(`setup.sell.${value}`),
     hint: t(`setup.sell.${value}.hint`),
   }));
   const { node, read } = optionsField("sale", t("setup.sell"), options, chosen);
-  node.addEventListener("change", () => read() === "days" && limits.requireOneSeat());
+  node.addEventListener("change", () => read() === "days" && onDays());
   return { node, read: () => SALES[read()] };
 }
 
@@ -82,7 +83,7 @@ export function rules(guide) {
   const without = isCoworking(settings) ? Object.keys(SALES.hours) : [];
   const limits = limitFields(isFirst ? FIRST_LIMITS : held.space.policy, { ofSpace: true, without });
   const sale = isCoworking(settings)
-    ? saleField(isFirst ? "hours" : saleOf(held.space.policy), limits)
+    ? saleField(isFirst ? "hours" : saleOf(held.space.policy), limits.requireOneSeat)
     : null;
   // Rooms have a separate policy. Without a limit in it, rooms could be booked years ahead.
   guide.limitsRooms ||=
