@@ -79,6 +79,10 @@ class AffectedView(Struct, frozen=True):
     assignments: list[EndedAssignmentView] = []
     zone_moves: list[ZoneMoveView] = []
     fixed_desks: list[EndedAssignmentView] = []
+    people: Annotated[
+        list[PersonView],
+        Meta(description="For a change of a space or seat: the owners of the listed bookings."),
+    ] = []
 
 
 class LineView(Struct, frozen=True):

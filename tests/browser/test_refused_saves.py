@@ -60,3 +60,23 @@ async def test_during_an_upgrade_the_attendees_are_saved_with_the_old_title(cowo
     await submit_dialog(page)
     await expect_no_dialog(page)
     assert await stored(node, path, token) == ("Sync", ["Olga", "Petr", "Nina"])
+
+
+async def test_forms_refusal_goes_with_its_next_save_but_other_warnings_stay(coworking):
+    page = await coworking.screen("dina", "account?part=notifications")
+    await page.locator("#toasts").evaluate(
+        """(tray) => tray.innerHTML = '<div class="toast bad"><p>Not emailed'"""
+    )
+    refusal = {"type": "urn:deskraft:problem:forbidden", "status": 403}
+
+    def refuse(route):
+        return route.fulfill(status=403, json=refusal) if route.request.method == "PUT" else route.fallback()
+
+    await page.route("**/me/notifications", refuse)
+    save = page.locator("section.messages").get_by_role("button", name="Save")
+    await save.click()
+    await expect(page.locator(".toast.bad")).to_have_count(2)
+    await page.unroute("**/me/notifications")
+    await save.click()
+    await page.locator(".toast.ok").wait_for()
+    assert await page.locator(".toast").all_inner_texts() == ["Not emailed", "Saved."]

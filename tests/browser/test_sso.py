@@ -116,6 +116,7 @@ async def test_sso_identity_is_linked_used_for_login_and_unlinked(node: Node, op
     async with identity_provider(node):
         page = await own_screen(node, open_page, "account?part=security")
         box = page.get_by_role("dialog")
+        page.on("dialog", lambda question: question.dismiss())  # Answer "Leave site?" by staying.
         await page.get_by_role("button", name="Link: Corp").click()
         await box.locator("[type=password]").fill(PASSWORD)
         await box.get_by_role("button", name="Continue").click()

@@ -244,6 +244,7 @@ def _consent_error(state: State, change: _Change) -> ApiError:
         effects.ended,
         effects.zone_moves,
         effects.disrupted,
+        effects.people_with(bookings, state),
     )
     return ApiError("affected-changed", extra_fields={"affected": view})
 

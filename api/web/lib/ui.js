@@ -134,6 +134,13 @@ export function refusalText(code, body) {
   return translate("problem.page");
 }
 
+/** Return why one date of a series in `space` is refused. Its result names no groups, and may lack the quota left. */
+export function dateRefusalText(item, space) {
+  const lacksFigures = item.code.startsWith("too-much") && !Number.isInteger(item.left);
+  if (item.code === "reserved" || lacksFigures) return translate("series.notAllowed");
+  return refusalText(item.code, { ...item, contact: space?.contact, limit: item.limit ?? undefined });
+}
+
 function reasonText(key, body) {
   if (body.unit) return shortfallText(body);
   const { limit, left, until, next_start: next, groups = [] } = body;
@@ -150,6 +157,13 @@ function reasonText(key, body) {
   return `${text} ${until ? translate("problem.again-from", { when: localMoment(until) }) : translate("problem.next-start", { when: localMoment(next) })}`;
 }
 
+/** @type {WeakMap<Element, () => void>} Removes the last refusal of a form, or of a control outside a form. */
+const refusals = new WeakMap();
+
+/** Show a refusal until the user tries `control`, or its form, again. */
+export const toastRefusal = (control, text) =>
+  refusals.set(control.form ?? control, toast(text, { kind: "bad" }));
+
 /**
  * Run a button's async `work`, ignoring repeated clicks while it runs and showing errors as toasts. Resolves with the
  * result, or undefined if the work failed or was skipped.
@@ -157,12 +171,16 @@ function reasonText(key, body) {
 export async function busy(button, work) {
   if (button?.getAttribute("aria-busy") === "true") return undefined;
   button?.setAttribute("aria-busy", "true");
+  refusals.get(button?.form ?? button)?.();
   try {
     return await work();
   } catch (error) {
     if (error instanceof Dismissed || error.name === "AbortError") return undefined;
     if (!(error instanceof Problem)) console.error(error);
-    toast(problemText(error), { kind: "bad" });
+    // The same button may next act on something else, which settles no unconfirmed write.
+    if (button?.form || (button && error.code !== "outcome-unknown"))
+      toastRefusal(button, problemText(error));
+    else toast(problemText(error), { kind: "bad" });
     markInvalid(error);
     return undefined;
   } finally {

@@ -6,6 +6,7 @@ import { field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { renew } from "../../lib/session.js";
+import { guard } from "../../lib/unsaved.js";
 import { passwordField } from "./password.js";
 
 const PATH = "/api/v1/me/identities";
@@ -56,6 +57,10 @@ function link(id, name) {
     title: `${translate("sso.link")}: ${name}`,
     content: field(translate("sso.passwordHere"), password.field),
     send: translate("join.next"),
-    work: () => begin(password.value()).then(() => null), // The dialog stays until the provider's page has loaded.
+    async work(shape) {
+      guard(shape, () => false); // The browser must not ask about the typed password on the way to the provider.
+      await begin(password.value());
+      return null; // The dialog stays until the provider's page has loaded.
+    },
   });
 }

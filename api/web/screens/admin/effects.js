@@ -47,7 +47,7 @@ export function effectsList(space, preview, names) {
     row(
       { outsider: each.id },
       each.seat_label,
-      each.guest?.name || names.get(each.user_id) || "…",
+      each.guest?.name || names.get(each.user_id) || "—",
       span(each),
     );
   return [

@@ -6,7 +6,7 @@ import { ValidationError } from "../../lib/components.js";
 import { el, fill, setOptions } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { boundsOf } from "../../lib/plan/geometry.js";
-import { busy, button, toast } from "../../lib/ui.js";
+import { busy, button, toast, toastRefusal } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
 import { change, field, form, readSpace, t } from "./common.js";
 import { PICTURE_TYPES, readPicture, savePicture } from "./picture.js";
@@ -59,7 +59,7 @@ function floorControls(draft, report, addresses) {
         draft.setPicture({ ...picture, address: addresses.at(-1), units: unitsFor(draft, picture) });
       } catch (error) {
         if (!(error instanceof ValidationError)) throw error;
-        toast(error.message, { kind: "bad" });
+        toastRefusal(upload, error.message);
       } finally {
         file.value = "";
         report("");

@@ -5,7 +5,7 @@ import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
 import { hoursName } from "../../lib/time.js";
-import { busy, button, problemText, refusalText, toast } from "../../lib/ui.js";
+import { busy, button, dateRefusalText, problemText, toast } from "../../lib/ui.js";
 import { undoSeries } from "../mine/actions.js";
 import { confirmExpired } from "../passes/refund.js";
 import { title } from "./bar_parts.js";
@@ -61,21 +61,14 @@ function openPlace(place) {
 }
 
 function refusedLine(state, item) {
-  const text = `× ${whenOf(state.space, item, true)}: ${violationText({ ...item, contact: state.space.contact })}`;
+  const reason =
+    item.code === "seat-taken" ? translate("book.state.taken") : dateRefusalText(item, state.space);
+  const text = `× ${whenOf(state.space, item, true)}: ${reason}`;
   const buttons = item.alternatives.map((place) =>
     button(whatOf(state, place, true), () => openPlace(place)),
   );
   const options = buttons.length > 0 && el("div", { class: "book-options" }, buttons);
   return el("li", { "data-state": "taken" }, el("span", { text }), options);
-}
-
-/**
- * Return the reason why one date of a series was not booked. Rules version 1 does not report the remaining quota, so a
- * generic text is the fallback.
- */
-function violationText(item) {
-  const known = item.code.startsWith("too-much") ? item.next_start : item.limit || item.next_start;
-  return known ? refusalText(item.code, item) : translate("book.state.taken");
 }
 
 async function cancelSeries({ close, feed, state }, { id, items }) {

@@ -1,5 +1,6 @@
-// The days off dialog, which cancels all of the user's bookings and waitlist entries in a date range.
+// The days off dialog, which cancels the user's bookings and waitlist entries in a date range.
 
+import { clusterNow } from "../../lib/clock.js";
 import { el, fill } from "../../lib/dom.js";
 import { form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -22,17 +23,25 @@ export function needsDaysOff({ assignments, bookings, waiting }) {
   return assignments.length > 0 || dates.size >= MIN_DAYS;
 }
 
-/** Return the function that lists in `node` the user's own meetings on the days off, whose attendees will be told. */
-function meetingWarning(node, bookings, isAway) {
-  const own = bookings.filter((booking) => roomOf(booking) && !booking.organiser);
+const hasBegun = (booking) => Date.parse(booking.starts_at) <= clusterNow();
+const isTooLate = (booking) => hasBegun(booking) || Date.parse(booking.cancel_by) < clusterNow();
+
+/**
+ * Return the function that lists in `node` the user's `own` bookings on the days off that need a word: the meetings, whose
+ * attendees will be told, and the bookings that stay.
+ */
+function warnings(node, own, isAway) {
+  const row = (booking) =>
+    el("li", { text: [booking.subject, briefName(booking)].filter(Boolean).join(" · ") });
+  const list = (text, bookings) =>
+    bookings.length > 0 && [el("p", { class: "warn", text }), el("ul", {}, bookings.map(row))];
   let key = "mine.awayMeetings";
   const draw = () => {
-    const row = (meeting) =>
-      el("li", { text: [meeting.subject, briefName(meeting)].filter(Boolean).join(" · ") });
-    const rows = own.filter(isAway).map(row);
-    fill(node, rows.length > 0 && [el("p", { class: "warn", text: translate(key) }), el("ul", {}, rows)]);
+    const away = own.filter(isAway);
+    const meetings = away.filter((booking) => roomOf(booking) && !isTooLate(booking));
+    fill(node, list(translate(key), meetings), list(translate("mine.awayKept"), away.filter(isTooLate)));
   };
-  if (own.length)
+  if (own.some(roomOf))
     lacksMail().then((isLacking) => {
       if (isLacking) key = "mine.awayMeetingsNoMail";
       draw();
@@ -50,15 +59,16 @@ export function openAway(done, assignments = [], bookings = []) {
     const { first, last } = days.read();
     return first !== "" && first <= dateOf(start) && dateOf(start) <= last;
   };
-  const meetings = el("div", { role: "status" });
-  days.node.addEventListener("input", meetingWarning(meetings, bookings, isAway));
+  const own = bookings.filter((booking) => !booking.organiser);
+  const notes = el("div", { role: "status" });
+  days.node.addEventListener("input", warnings(notes, own, isAway));
   form({
     title: translate("mine.awayTitle"),
     content: [
       el("p", { text: translate("mine.awayHint") }),
       assignments.length > 0 && el("p", { text: translate("assignments.awayHint") }),
       days.node,
-      meetings,
+      notes,
     ],
     send: translate("mine.awayDo"),
     dismiss: translate("mine.keep"),
@@ -67,6 +77,9 @@ export function openAway(done, assignments = [], bookings = []) {
       const { first, last } = days.read();
       if (!(await confirmExpired(bookings.filter(isAway)))) return;
       const answer = await api.post("/api/v1/bookings/cancel-days", { first, last });
+      // The API does not look at bookings that have begun.
+      const named = new Set([...answer.cancelled, ...answer.kept].map(({ id }) => id));
+      answer.kept.push(...own.filter((each) => isAway(each) && hasBegun(each) && !named.has(each.id)));
       const released = await releaseAll(assignments, first, last);
       if (!released || answer.cancelled.length || answer.kept.length) reportCancelled(answer);
       if (released) toast(released, { isPostscript: true });

@@ -10,7 +10,7 @@ import { dateInput } from "../../lib/pickers.js";
 import { api, seriesPath } from "../../lib/requests.js";
 import { labelOf, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
-import { refusalText, toast } from "../../lib/ui.js";
+import { dateRefusalText, toast } from "../../lib/ui.js";
 import { sendBooking } from "../outcome/index.js";
 import { seriesReport } from "../outcome/notices.js";
 import { costLine } from "../passes/cost.js";
@@ -33,13 +33,7 @@ function dateRow(item, before, spaceId) {
   const select =
     options.length > 0 && choice([["", without], ...options], "", { name: "instead", "aria-label": day });
   const reason = () =>
-    item.code === "seat-taken"
-      ? translate("series.taken")
-      : refusalText(item.code, {
-          ...item,
-          contact: spaceOf(spaceId)?.contact,
-          limit: item.limit ?? undefined,
-        });
+    item.code === "seat-taken" ? translate("series.taken") : dateRefusalText(item, spaceOf(spaceId));
   const node = el(
     "li",
     { data: { date: item.date, state: isFree ? "free" : "taken" } },
