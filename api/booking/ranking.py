@@ -69,7 +69,7 @@ class Habits(NamedTuple):
 
 
 async def recent_bookings(replica: Replica, user_id: str) -> list[Booking]:
-    """Return the user's latest bookings, newest first. Archived bookings are omitted while the archive is unavailable."""
+    """Return the user's latest bookings, newest first, without the archive while that is unavailable."""
     if user_id not in replica.state.accounts.users:
         return []  # Guests share one id, and have no habits.
     try:
@@ -79,8 +79,9 @@ async def recent_bookings(replica: Replica, user_id: str) -> list[Booking]:
 
 
 def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int) -> Habits:
-    """Return the user's usual and favourite seats, and the last seats used before `start_cell`. The result is empty for an
-    anonymous user (an empty `user_id`).
+    """Return the user's usual and favourite seats, and the last seats used before `start_cell`.
+
+    The result is empty for an anonymous user (an empty `user_id`).
     """
     choices = state.accounts.choices.get(user_id)
     confirmed = [booking for booking in recent if booking.status == "confirmed"]
@@ -213,9 +214,7 @@ class Ranking:
 
 
 def _seat_near(state: State, space: Space, start_cell: int, end_cell: int, reader_id: str, name: str) -> str:
-    """Return the id of the colleague's seat during any part of this period, or an empty string if there is none or the caller
-    may not see it.
-    """
+    """Return the id of the colleague's seat during any part of this period, or "" if the caller sees none."""
     colleague = (
         person_named(state, name, lambda user, _: may_see_bookings(state, reader_id, user.id, space.id))
         if name and reader_id

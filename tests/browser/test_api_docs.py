@@ -27,7 +27,8 @@ async def test_docs_begin_with_commands_that_book_and_cancel(node: Node, open_pa
     assert [booking["id"] for booking in history["items"]] == [booked["id"]]
 
     await page.get_by_text("POST /book", exact=True).click()
-    await expect(page.locator("details[open]")).to_contain_text("seat-taken")
+    for text in ("seat-taken", "the node books the first free desk", "scope bookings:write"):
+        await expect(page.locator("details[open]")).to_contain_text(text)
     assert not any("`" in text for text in await page.locator("p, summary, h3, dd").all_text_contents())
     await assert_accessible(page, within="ol, nav")
     await page.get_by_role("link", name="admin/users").click()

@@ -35,7 +35,7 @@ from deskraft.statemachine.versions import SINCE
 DETAILS = frozendict(
     {
         "seat-taken": "Every desk that matches is taken. Choose another time, or join the waitlist.",
-        "unknown-seat": "No desk that this person may use matches. Leave out a filter, or choose another space.",
+        "unknown-seat": "No desk that this person may use matches. Try fewer filters, or another space.",
     }
 )
 

@@ -5,16 +5,9 @@ from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Any, get_args
 
-from scripts.tools.reference.source import docstring, find, link, quoted, table
+from scripts.tools.reference.source import find, link, quoted, table
 
 Schema = dict[str, Any]
-ACCESS = {
-    "public": "no authentication",
-    "optional": "a token is optional",
-    "user": "needs a token",
-    "node": "answered by the node alone",
-    "page": "for the cluster's own web page",
-}
 BOUNDS = {
     "minimum": "≥ {}",
     "maximum": "≤ {}",
@@ -61,23 +54,12 @@ def _codes(call: Any) -> list[str]:
     return [code for _, codes in sorted(find("problems_of")(call).items()) for code in codes]
 
 
-def _access(call: Any) -> str:
-    facts = [ACCESS[call.access]]
-    if call.access in ("user", "optional"):
-        scope = find("scope_of")(call.method, call.path)
-        facts.append(
-            {"never": "sessions only, no access tokens", "": "any scope"}.get(scope, f"scope `{scope}`")
-        )
-    if "step-up-needed" in _codes(call):
-        facts.append("may need a step-up")
-    return "; ".join(facts)
-
-
 def _endpoint(call: Any) -> Iterator[str]:
     operation = _document()["paths"][call.path][call.method.lower()]
     yield f"### {call.method} {call.path}"
-    yield f"**{call.summary}.** {docstring(call.handler)}".strip()
-    facts = {"Access": _access(call)}
+    explanation, _, access = operation["description"].rpartition("Access: ")
+    yield f"**{operation['summary']}.** {explanation}".strip()
+    facts = {"Access": access.removesuffix(".")}
     for media_type, content in operation.get("requestBody", {}).get("content", {}).items():
         facts["Body"] = _type(content["schema"])
         facts["Body"] += ", optional" * call.body_optional + " as a form" * media_type.endswith("urlencoded")

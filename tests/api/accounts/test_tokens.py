@@ -7,7 +7,8 @@ import pytest
 
 from deskraft.api.app import API_ROUTES
 from deskraft.api.auth.access_tokens import hash_of_token, text_of
-from deskraft.api.auth.scopes import ALWAYS, NEVER, Scope, scope_of
+from deskraft.api.auth.scopes import Scope
+from deskraft.api.core.routing.required_scopes import ALWAYS, NEVER, scope_of
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.tokens.model import NoteTokenUse
 from tests.api.conftest import Node, expect_problem

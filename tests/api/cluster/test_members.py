@@ -283,7 +283,7 @@ def test_openapi_documents_all_membership_routes_and_errors() -> None:
     text = ""
     for operations in paths.values():
         for operation in operations.values():
-            assert operation["security"] == [{"bearer": []}]
+            assert operation["security"] == [{"bearer": ["admin:cluster"]}]
             assert {"401", "403", "503"} <= set(operation["responses"])
             assert "Idempotency-Key" in {each["name"] for each in operation["parameters"]}
             text += str(operation["responses"])

@@ -59,6 +59,27 @@ def test_openapi_document_passes_validator() -> None:
     assert [str(error) for error in OpenAPIV31SpecValidator(shared).iter_errors()] == []
 
 
+@pytest.mark.parametrize(
+    ("method", "path", "security", "access"),
+    [
+        ("post", "/book", [{"bearer": ["bookings:write"]}], "needs a token; scope `bookings:write`"),
+        (
+            "get",
+            "/api/v1/spaces",
+            [{}, {"bearer": ["bookings:read"]}],
+            "a token is optional; scope `bookings:read`",
+        ),
+        ("get", "/api/v1/me", [{"bearer": []}], "needs a token; any scope"),
+        ("put", "/api/v1/me/deputies", [{"bearer": []}], "needs a token; sessions only, no access tokens"),
+        ("post", "/api/v1/auth/login", None, "no authentication"),
+    ],
+)
+def test_operation_names_its_access_and_scope(method: str, path: str, security: Any, access: str) -> None:
+    result = DOCUMENT["paths"][path][method]
+    assert result.get("security") == security
+    assert result["description"].endswith(f"Access: {access}.")
+
+
 def test_operation_ids_are_unique_snake_case() -> None:
     names = [operation_id(call) for call in API_ROUTES]
     assert len(names) == len(set(names))
@@ -70,6 +91,7 @@ def test_operation_documents_all_its_responses(call: Endpoint) -> None:
     """Every response has a description and headers. Every error is problem+json, with types listed in `problems.KINDS`."""
     result = operation(call)
     assert result["summary"] and result["tags"]
+    assert result["description"].startswith(call.handler.__doc__ or "Access: ")
     assert all(each["description"] for each in result["parameters"])
     for status, answer in result["responses"].items():
         assert answer["description"]
