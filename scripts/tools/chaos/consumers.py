@@ -31,7 +31,7 @@ from deskraft.client._sse import MessageReader
 from deskraft.client.errors import DeskraftError
 from deskraft.client.events import Reset
 from scripts.tools.chaos.passes import PAID_SPACE
-from scripts.tools.chaos.workload import FIXED_SPACE, ROOM_SPACE
+from scripts.tools.chaos.workload import FIXED_SPACE, OPEN_SPACE, ROOM_SPACE
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation
 from scripts.tools.cluster import heavy_writes
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ProcessCluster
@@ -293,7 +293,7 @@ def _against_responses(heard: Iterable[Event], operations: Sequence[Operation]) 
     heard = [
         event
         for event in heard
-        if event.space_id not in (heavy_writes.SPACE, PAID_SPACE, FIXED_SPACE, ROOM_SPACE)
+        if event.space_id not in (heavy_writes.SPACE, PAID_SPACE, FIXED_SPACE, OPEN_SPACE, ROOM_SPACE)
     ]
     counts = Counter((event.type.rpartition(".")[2], event.subject.rpartition("/")[2]) for event in heard)
     wrong, there = [], set()

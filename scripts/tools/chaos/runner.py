@@ -26,6 +26,7 @@ from typing import Any
 import aiohttp
 
 from scripts.tools.chaos import checker, recorded, records, reduced_limits, service, targets
+from scripts.tools.chaos.any_desks import rushing
 from scripts.tools.chaos.assignments import racing
 from scripts.tools.chaos.clients import HttpWorker, LibraryWorker
 from scripts.tools.chaos.consumers import CATCH_UP_SECONDS, Receiver, consuming
@@ -241,6 +242,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
             async with (
                 racing(cluster, plan.seconds, verdict),
                 meeting(cluster, plan.seconds, verdict),
+                rushing(cluster, plan.seconds, verdict),
                 asyncio.TaskGroup() as tasks,
             ):
                 for worker in people:

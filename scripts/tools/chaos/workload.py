@@ -43,6 +43,7 @@ LOG_INS_UNDER_ABUSE = (
 )
 ATTEMPT_SECONDS = 2.5  # The API's deadline for responding to any request.
 ROOM_SPACE = "rooms"
+OPEN_SPACE = "open"  # The space in which clients ask for any desk.
 FIXED_SPACE = "fixed"  # The space used by the fixed-desk races.
 SPACE_RULES: dict[str, Any] = {
     "id": SPACE,
