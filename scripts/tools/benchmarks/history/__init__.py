@@ -1,1 +1,1 @@
-"""Benchmarks `growth`, `coldstart` and `archive`, which measure the cost of years of past bookings."""
+"""The benchmark `growth`, which measures the cost of live and archived bookings."""
