@@ -9,7 +9,7 @@ import pytest
 
 from deskraft.api.app import API_ROUTES, SERVICES
 from tests.api.conftest import PASSWORD
-from tests.api.support.accounts import id_of
+from tests.api.support.accounts import create_bot, id_of
 from tests.api.support.delivery import open_mail_sink
 from tests.api.support.leavers import LeaverOffice
 from tests.api.support.passes import ROOM, change_space
@@ -60,6 +60,7 @@ def bookings(today, later):
         Call(f"POST {BOOKINGS}", place(later, ROOM) | ALICE, "meeting"),
         Call(f"POST {BOOKINGS}", place(today, ROOM) | ALICE | {"slots": 12}),  # No pass, until the renewal.
         Call("POST /book", {"space": "hq", "seat": "A1", "date": day(later + 3), "time": "10:00"} | ALICE),
+        Call("POST /book", {"space": "hq", "date": day(later + 8), "time": "10:00"} | ALICE),  # Any desk.
         Call(f"POST {BOOKINGS}/basket", {"items": [place(later + 4), place(later + 5)]}),
         Call(f"POST {BOOKINGS}/basket", {"items": [place(today, ROOM) | {"slots": 12}]}),
         Call(f"POST {SERIES}/preview", place(today, "A2") | ALICE | {"rrule": "FREQ=WEEKLY;COUNT=12"}),
@@ -167,6 +168,8 @@ async def open_original(node, role):
     assert (await node.put(f"{ME}/deputies", {"logins": ["dora"]}, office.alice)).ok
     if role == "receptionist":
         await office.act("staff", {"staff_of": ["berlin", "hq"]})
+    if role == "bot":
+        ids["bots_token"] = await create_bot(node, "hq", "berlin")
     for login in "alice", "dora":
         await confirm_address(node, login)
     return ids
@@ -182,10 +185,10 @@ async def confirm_address(node, login):
 
 async def play(twin, role, *, has_dates):
     """Make all calls long before the list's date, and again on that date, after the list has moved it."""
-    login = "dora" if role == "deputy" else "alice"
+    login = {"deputy": "dora", "bot": "bot"}.get(role, "alice")
 
     async def send(calls, login=login):
-        token = (await twin.node.tokens(login))["access_token"]
+        token = twin.ids["bots_token"] if login == "bot" else (await twin.node.tokens(login))["access_token"]
         for call in calls:
             await twin.send(token, call)
 
@@ -195,14 +198,16 @@ async def play(twin, role, *, has_dates):
         await twin.go_to(today, "09:00")
         await send(bookings(today, later) + front_desk(later))
         await send([Call(f"POST {{bobs_{later}}}/cancel", {})], "bob")  # This promotes Alice.
-        await send(reads(today, later) + examples("GET"))
+        await send(reads(today, later))
+        await twin.sell_hour("dora")  # Dora could now pay for the meeting that Alice's plan has paid for.
+        await send(examples("GET"))
     await twin.go_to(12, "23:00")
     await send(examples("POST", "PUT", "PATCH") + examples("DELETE") + examples("GET"))
     for call in ENDINGS:
         await send([call])
 
 
-@pytest.mark.parametrize("role", ["member", "deputy", "receptionist"])
+@pytest.mark.parametrize("role", ["member", "deputy", "bot", "receptionist"])
 async def test_lists_future_date_changes_no_answer_and_no_email(node, role):
     ids = await open_original(node, role)
     async with twin_of(node, ids) as staying, twin_of(node, ids) as leaving:
