@@ -21,11 +21,13 @@ from tests.node.transports.support.mail import smtp_settings
 
 FIRST_DAY = date(2026, 11, 23)
 
-# Ids, positions in the log and secrets differ between any two offices.
+# Ids, positions in the log and secrets differ between any two offices. `previous_at` is a part of a security
+# record's link to the preceding record, which may be about anybody.
 _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[\w-]{40,}|127\.0\.0\.1:\d+|\b\w{5}-\w{5}\b")
 _QR_CODE = re.compile(r'"size":\d+,"path":"M[^"]*"')
 _OPAQUE_FIELD = re.compile(
-    r'"(id|index|revision|number|next|last|read|salt|secret|uri|\w*ticket|\w*token|challenge|as_of|digest)":\s*'
+    r'"(id|index|revision|number|next|last|read|salt|secret|uri|\w*ticket|\w*token|challenge|as_of|digest'
+    r'|previous_at)":\s*'
     r'("(?!\d{4}-\d\d-\d\d")[^"]*"|\d+)'
 )
 
