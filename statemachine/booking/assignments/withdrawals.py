@@ -24,7 +24,7 @@ def withdraw(tables: Tables, desk: Assignment) -> None:
 
 def remember(tables: Tables, desk: Assignment) -> None:
     """Store the terms of a fixed desk of which its holder keeps no record."""
-    if tables.version < gates.IMPORT_TRACES_KEPT or desk.user_id == ERASED:
+    if tables.version < gates.IMPORT_TRACES or desk.user_id == ERASED:
         return
     tables.meter.charge(ROW_WORK)
     log = tables.past.withdrawn_desks

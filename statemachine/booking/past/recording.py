@@ -241,7 +241,7 @@ def _record_opening(tables: Tables, space_id: str, cell: int) -> None:
     before = opening_of(past.replaced.spaces.get(space_id, space), past.replaced.rules.get(space_id, rules))
     after = opening_of(space, rules)
     tables.meter.charge(ROW_WORK)
-    if before != after and tables.version >= gates.IMPORT_TRACES_KEPT:
+    if before != after and tables.version >= gates.IMPORT_TRACES:
         _record_coming_hours(tables, space_id, before, after, cell)
     if before == after or since_cell == cell:
         return

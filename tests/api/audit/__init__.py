@@ -5,6 +5,7 @@
 | `office` | the coworking: its set-up, its clock, its public reads and what staff remember |
 | `actions` | what members and staff do |
 | `paid_once`, `one_truth`, `repeating` | the three properties |
+| `one_date` | a change of one date of a series stays on that date |
 | `runs` | turns a seed into steps, plays them, and shrinks a failing run |
 
 Unlike `tests/api/invariants`, the audit predicts nothing: it accepts any refusal, and only compares public

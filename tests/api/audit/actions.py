@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from tests.api.audit import repeating
+from tests.api.audit import one_date, repeating
 from tests.api.audit.office import (
     ADMIN,
     CLUB,
@@ -23,6 +23,7 @@ from tests.api.audit.repeating import File
 
 ACTIONS = {}  # By name, the function and how often it is drawn.
 PAID_ELSEWHERE = "paid elsewhere"  # The note of a booking that is imported as paid.
+TEAM = "Ромашка"  # The team in the staff list. Its id differs from its name, by which the list finds it.
 
 
 def action(weight):
@@ -81,6 +82,16 @@ def book(office, random):
 def book_series(office, random):
     rule = {"rrule": f"FREQ=WEEKLY;COUNT={random.randint(2, 6)}", "mode": "free"}
     _send_for(office, random, "series", _place(office, random) | rule)
+
+
+@action(2)
+def change_and_extend_series(office, random):
+    owners = [login for login in office.people if not office.is_blocked(login)]
+    owned = [
+        (login, each) for login in owners for each in office.read("series?when=upcoming", login)["items"]
+    ]
+    for login, series in _some(random, owned):
+        one_date.change_and_extend(office, random, login, series["id"])
 
 
 @action(4)
@@ -231,6 +242,12 @@ def join_or_leave_group(office, random):
     office.send("POST", f"admin/groups/{group}/members", {change: [office.ids[login]]})
 
 
+@action(1)
+def create_group(office, random):
+    """The name is that of the staff list's team."""
+    office.send("POST", "admin/groups", {"id": f"team-{random.randrange(3)}", "name": f" {TEAM.lower()}"})
+
+
 @action(2)
 def assign_desk(office, random):
     first = _date(office, random)
@@ -370,6 +387,33 @@ def import_bookings(office, random):
 
 
 @action(1)
+def import_short_day_twice(office, random):
+    """Between the imports, the booking is cancelled and the day gets other hours."""
+    login, seat_id, day = _person(office, random), random.choice(DESKS), _date(office, random)
+    office.disrupted[day].update(DESKS, [ROOM])
+
+    def close_at(closes):
+        hours = {"opens": "08:00", "closes": closes}
+        if office.change("POST", f"{SPACE}/days", {"first": str(day)} | hours, "keep").ok:
+            repeating.note_reopened(office, day, hours)
+
+    close_at("11:00")
+    body = {"what": "bookings", "space_id": "hq", "csv": f"seat,date,login\n{seat_id},{day},{login}\n"}
+    file = File("bookings", "admin/import", body, [login], place=(seat_id, at(day, 8).isoformat()))
+    repeating.import_new(office, file)
+    if file.booking:
+        office.send("POST", f"bookings/{file.booking['id']}/cancel", {})
+        close_at("10:00")
+        repeating.import_again(office, file)
+
+
+@action(1)
+def import_corrected_booking(office, random):
+    who = random.choice((_person(office, random), "Vera Orlova"))
+    repeating.import_corrected(office, _date(office, random), who, random.sample(DESKS, 2))
+
+
+@action(1)
 def import_fixed_desk(office, random):
     login, first = _person(office, random), _date(office, random)
     row = f"{random.choice(DESKS)},{login},{first},{first + 40 * DAY}"
@@ -392,8 +436,8 @@ def import_staff_list(office, random):
     cells = dict.fromkeys((*office.people, "eve", "fay", "gus"), "active,")
     login, day = _person(office, random), office.today + random.choice((-3, 0, 2, 9)) * DAY
     cells[login] = random.choice((None, "active,", "suspended,", "left,", f"active,{day}", f"active,{day}"))
-    rows = "".join(f"{login},{row}\n" for login, row in cells.items() if row)
-    body = {"what": "people", "sync": True, "csv": f"login,status,leaving date\n{rows}"}
+    rows = "".join(f"{login},{row},{TEAM}\n" for login, row in cells.items() if row)
+    body = {"what": "people", "sync": True, "csv": f"login,status,leaving date,team\n{rows}"}
     repeating.import_new(office, File("people", "admin/import", body, list(office.people)))
 
 

@@ -78,18 +78,29 @@ def import_again(office, file):
             office.require(not is_changed, f"a second import of {file.kind}", details)
 
 
+def import_corrected(office, day, who, seat_ids):
+    """Import a row, and then the row with another desk. The bookings are cancelled afterwards."""
+
+    def booked_ids():
+        items = office.read(f"spaces/hq/day?date={day}")["items"]
+        return {each["id"] for each in items if each["status"] == "confirmed"}
+
+    before = booked_ids()
+    for seat_id in seat_ids:
+        table = f"seat,date,start,end,who\n{seat_id},{day},18:00,19:00,{who}\n"
+        office.send("POST", "admin/import", {"what": "bookings", "space_id": "hq", "csv": table})
+    added = booked_ids() - before
+    office.reached["corrected row imported"] += bool(added)
+    office.require(len(added) < 2, "a corrected import doubles a desk", f"{who} on {day}")
+    for booking_id in sorted(added):
+        office.send("POST", f"bookings/{booking_id}/cancel", {})
+
+
 def _excused_now(office, file):
     if file.kind == "people":  # A listed leaver is blocked again, or on the list's extra day.
         return {login for login in file.logins if "" < _row_of(file, login)[1] < str(office.today)}
     if file.kind == "bookings" and _is_archived_move(office, file):
         return set(file.logins)
-    if file.kind == "fixed desks":  # A fixed desk that never began leaves no record.
-        desks = office.fixed_desks() + office.read("spaces/hq/assignments?when=past")["items"]
-        if (file.logins[0], str(file.day)) not in {(holder_of(desk), desk["from"]) for desk in desks}:
-            seat_id = file.body["csv"].splitlines()[1].partition(",")[0]
-            holders = {holder_of(desk) for desk in office.fixed_desks() if desk["seat_id"] == seat_id}
-            succeeded = {login for login in holders if office.profile(login).get("last_day")}
-            return {*file.logins, *succeeded}
     return set()
 
 
@@ -113,5 +124,6 @@ def _facts(office):
             (each["seat_id"], each["starts_at"], each["ends_at"]) for each in bookings
         ]
         facts[login, "fixed desks"] = [(each["seat_id"], each["from"], each["until"]) for each in desks]
+        facts[login, "groups"] = [each["id"] for each in office.profile(login).get("groups", ())]
         facts[login, "last day and block"] = office.profile(login).get("last_day"), office.is_blocked(login)
     return facts
