@@ -403,7 +403,7 @@ def import_short_day_twice(office, random):
     repeating.import_new(office, file)
     if file.booking:
         office.send("POST", f"bookings/{file.booking['id']}/cancel", {})
-        close_at("10:00")
+        close_at("12:00")
         repeating.import_again(office, file)
 
 

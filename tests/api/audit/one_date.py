@@ -13,7 +13,10 @@ def change_and_extend(office, random, login, series_id):
     for change in random.sample(changes, random.randint(1, 2)):
         lasting |= change(office, login, path, random.choice((dates[-1], random.choice(dates))))
 
-    answer = office.send("POST", f"{path}/extend", {"until": str(date_of(dates[-1]) + 7 * DAY)}, login)
+    body = {"until": str(date_of(dates[-1]) + 7 * DAY)}
+    if not office.cluster.request(login, "POST", f"/api/v1/{path}/extend/preview", body).ok:
+        return  # The last date was moved to an earlier week, so no date would be added.
+    answer = office.send("POST", f"{path}/extend", body, login)
     for item in answer.body["items"] if answer.ok else ():
         if item["booking"]:
             booking = office.read(f"bookings/{item['booking']['id']}", login)

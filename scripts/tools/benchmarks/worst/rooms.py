@@ -19,6 +19,7 @@ from deskraft.statemachine.booking.rooms.model import (
     Invitations,
     Invitee,
     Meeting,
+    SeriesTemplate,
     SetAttendees,
 )
 from deskraft.statemachine.booking.series.model import (
@@ -235,6 +236,17 @@ def _decline_as_guest(office: Office) -> Command:
 @command(DeleteAccount, "of an attendee")
 def _erase_attendee(office: Office) -> Command:
     _meetings(office, office.size.request(limits.MAX_MEETINGS_PER_MEMBER))
+    return DeleteAccount(MEMBER)
+
+
+@command(DeleteAccount, "of a member in many templates")
+def _erase_from_templates(office: Office) -> Command:
+    invitees = (Invitee(MEMBER), *_guests(office, "guest").invitees[1:])
+    ids = (office.held[REGULAR][-1].id,)
+    for number in range(office.size.request(limits.MAX_MEETINGS_PER_MEMBER)):
+        series = Series(f"changed{number}", REGULAR, "FREQ=DAILY", ids, office.now_ms, "1.0")
+        office.state.bookings.add_series(series)
+        office.state.meetings.put_template(SeriesTemplate(series.id, REGULAR, "Title", Invitations(invitees)))
     return DeleteAccount(MEMBER)
 
 
