@@ -177,14 +177,21 @@ class Bookings(BaseClient):
         body = {name: value for name, value in changes.items() if value is not None}
         return await self._write(f"{_booking_path(booking_id)}/note", body, Booking, key=key, signed=True)
 
-    async def approve(self, booking_id: str, *, key: str | None = None) -> Booking:
-        """Approve a requested booking; for staff and administrators. Raises Refused: "not-requested", "forbidden"."""
-        return await self._write(f"{_booking_path(booking_id)}/approve", {}, Booking, key=key, signed=True)
+    async def approve(self, booking_id: str, *, if_match: str = "", key: str | None = None) -> Booking:
+        """Approve a requested booking; for staff and administrators. `if_match` is the revision that was seen.
 
-    async def decline(self, booking_id: str, *, reason: str = "", key: str | None = None) -> Booking:
+        Raises Refused: "not-requested", "forbidden", "revision-changed".
+        """
+        path = f"{_booking_path(booking_id)}/approve"
+        return await self.send("POST", path, {}, Booking, if_match=if_match, key=key)
+
+    async def decline(
+        self, booking_id: str, *, reason: str = "", if_match: str = "", key: str | None = None
+    ) -> Booking:
         """Decline a requested booking, which frees the seat; for staff. Raises Refused as `approve` does."""
         body = {"reason": reason} if reason else {}
-        return await self._write(f"{_booking_path(booking_id)}/decline", body, Booking, key=key, signed=True)
+        path = f"{_booking_path(booking_id)}/decline"
+        return await self.send("POST", path, body, Booking, if_match=if_match, key=key)
 
     async def approve_series(self, series_id: str, *, key: str | None = None) -> list[Booking]:
         """Approve all requested bookings of a series, and return them; for staff. Raises Refused: "forbidden", "series-not-found"."""

@@ -1,16 +1,19 @@
 """Lists, approves and declines booking requests. The state machine checks staff permissions."""
 
 import heapq
+from typing import Annotated
 
 from aiohttp import web
+from msgspec import Meta
 
-from deskraft.api.auth.handlers import path_id, submit
+from deskraft.api.auth.handlers import error_of, path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.routes import booking_response
-from deskraft.api.booking.bookings.schemas import ReasonBody
+from deskraft.api.booking.bookings.schemas import BookingReason, ReasonBody
 from deskraft.api.booking.front_desk import staffed_space
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
@@ -21,8 +24,11 @@ from deskraft.statemachine.booking.approval.model import AnswerRequest, OpenRequ
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.lost_time import outage_during
 from deskraft.statemachine.booking.series.model import AnswerSeries
+from deskraft.statemachine.limits import MAX_SERIES_HISTORY
+from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from deskraft.wire.bookings import BookingView, RequestsView, RequestView, SeriesAnsweredView
 
 # Above this limit, the user with the most requests has their latest ones hidden until others are decided.
@@ -30,7 +36,37 @@ MAX_REQUESTS_SHOWN = 500
 SCANNED_A_TURN = 5_000
 
 
+class ShownRequest(Body, frozen=True):
+    """A request as the caller saw it."""
+
+    id: Name
+    revision: Name
+
+
+class ApproveSeriesBody(Body, frozen=True, omit_defaults=True):
+    """The requests that the answer is meant for."""
+
+    requests: (
+        Annotated[
+            tuple[ShownRequest, ...],
+            Meta(
+                min_length=1,
+                max_length=MAX_SERIES_HISTORY,
+                description="If the series' pending requests differ from these, the answer is 412.",
+            ),
+        ]
+        | None
+    ) = None
+
+
+class DeclineSeriesBody(ApproveSeriesBody, frozen=True, omit_defaults=True):
+    """The requests that the answer is meant for, and the reason for it."""
+
+    reason: BookingReason = ""
+
+
 _ANSWER_PROBLEMS = ("forbidden", "booking-not-found", "not-requested")
+_SERIES_PROBLEMS = ("forbidden", "series-not-found", "revision-changed")
 ROUTES = Routes()
 
 
@@ -78,6 +114,7 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
         series_id=None if series is None else series.id,
         approved_place=approved_place_view(booking, state),
         outage=outage_view(space, outage) if (outage := outage_during(state, booking)) else None,
+        revision=booking.revision,
     )
 
 
@@ -88,6 +125,7 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
     body=EmptyBody,
     body_optional=True,
     problems=_ANSWER_PROBLEMS,
+    matched=True,
 )
 async def approve(context: RequestContext, body: EmptyBody) -> web.Response:
     return await _decide_request(context, body, approved=True)
@@ -100,6 +138,7 @@ async def approve(context: RequestContext, body: EmptyBody) -> web.Response:
     body=ReasonBody,
     body_optional=True,
     problems=_ANSWER_PROBLEMS,
+    matched=True,
     example={"reason": "I stay at home"},
 )
 async def decline(context: RequestContext, body: ReasonBody) -> web.Response:
@@ -110,20 +149,28 @@ async def _decide_request(
     context: RequestContext, body: Body, *, approved: bool, reason: str = ""
 ) -> web.Response:
     booking_id = path_id(context, "booking_id", "booking-not-found")
-    command = AnswerRequest(booking_id, approved, reason)
-    outcome = await submit(context, command, body)
-    return booking_response(context, outcome)
+    revision = context.if_match() or ""
+    if context.services.replica.state.version < SINCE["AnswerRequest.revision"]:
+        revision = ""
+    command = AnswerRequest(booking_id, approved, reason, revision)
+    return booking_response(context, await submit(context, command, body, translate=_error_of))
+
+
+def _error_of(context: RequestContext, outcome: Outcome) -> ApiError:
+    if outcome.code == "booking-changed":
+        return ApiError("revision-changed", "The request has changed since it was read. Read it again.")
+    return error_of(context, outcome)
 
 
 @ROUTES.post(
     "/api/v1/series/{series_id}/approve",
     "Approve a whole series, as staff",
     {200: SeriesAnsweredView},
-    body=EmptyBody,
+    body=ApproveSeriesBody,
     body_optional=True,
-    problems=("forbidden", "series-not-found"),
+    problems=_SERIES_PROBLEMS,
 )
-async def approve_series(context: RequestContext, body: EmptyBody) -> web.Response:
+async def approve_series(context: RequestContext, body: ApproveSeriesBody) -> web.Response:
     """Approves the pending bookings of the series. Bookings that were already approved or declined are unchanged."""
     return await _decide_series(context, body, approved=True)
 
@@ -132,21 +179,25 @@ async def approve_series(context: RequestContext, body: EmptyBody) -> web.Respon
     "/api/v1/series/{series_id}/decline",
     "Decline a whole series, as staff",
     {200: SeriesAnsweredView},
-    body=ReasonBody,
+    body=DeclineSeriesBody,
     body_optional=True,
-    problems=("forbidden", "series-not-found"),
+    problems=_SERIES_PROBLEMS,
     example={"reason": "The room is needed for a course"},
 )
-async def decline_series(context: RequestContext, body: ReasonBody) -> web.Response:
+async def decline_series(context: RequestContext, body: DeclineSeriesBody) -> web.Response:
     """Declines the pending bookings of the series. Bookings that were already approved or declined are unchanged."""
     return await _decide_series(context, body, approved=False, reason=body.reason)
 
 
 async def _decide_series(
-    context: RequestContext, body: Body, *, approved: bool, reason: str = ""
+    context: RequestContext, body: ApproveSeriesBody, *, approved: bool, reason: str = ""
 ) -> web.Response:
     series_id = path_id(context, "series_id", "series-not-found")
-    outcome = await submit(context, AnswerSeries(series_id, approved, reason), body)
+    shown = tuple((request.id, request.revision) for request in body.requests or ())
+    if context.services.replica.state.version < SINCE["AnswerSeries.shown"]:
+        shown = ()
+    command = AnswerSeries(series_id, approved, reason, shown)
+    outcome = await submit(context, command, body, translate=_error_of)
     assert isinstance(outcome.result, BasketResult)
     state, reader_id = context.services.replica.state, context.identity().user_id
     bookings = filter(None, (item.booking for item in outcome.result.items))

@@ -7,7 +7,7 @@ passed stays lost: `record_losses` writes it into the booking's payment before t
 from collections.abc import Container
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.approval.held_places import approved_booking, places_of
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.rooms.limits import is_overfull
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -86,6 +86,16 @@ def is_disrupted(tables: Tables, booking: Booking, now_ms: int) -> bool:
         return False
     lost = lost_ranges(tables, booking)
     return (bool(lost) and lost[-1][1] * CELL_MS > now_ms) or is_overfull(tables, booking)
+
+
+def troubled_place(tables: Tables, booking: Booking) -> Booking:
+    """Return the booking at the place that a notice of a closure, an outage or a fixed desk is about."""
+    approved = places_of(tables, booking)[-1]
+    if approved is booking:
+        return booking
+    cells = approved.space_id, approved.seat_id, approved.start_cell, approved.end_cell
+    is_troubled = is_disrupted(tables, approved, tables.now_ms) or tables.assignments.held_cells(*cells)
+    return approved if is_troubled else booking
 
 
 def is_in_closed_time(tables: Tables, booking: Booking) -> bool:

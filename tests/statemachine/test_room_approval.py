@@ -5,7 +5,7 @@ from itertools import combinations, product
 import pytest
 
 from deskraft.statemachine.accounts.choices.model import SetDeputies
-from deskraft.statemachine.booking.approval import closures, held_places
+from deskraft.statemachine.booking.approval import closure_replay, held_places
 from deskraft.statemachine.booking.approval.model import AnswerRequest, BookingApproved, OpenRequest
 from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingAffected
@@ -334,8 +334,9 @@ def test_only_staff_can_approve_or_decline_series():
 
 
 @pytest.mark.parametrize("closed", [False, True])
-def test_declined_move_notifies_owner_if_original_time_was_closed(closed):
+def test_declined_move_notifies_owner_if_original_time_was_closed_before_rules_version_13(closed):
     rooms = Rooms()
+    rooms.state.version = 12
     rooms.approved(rooms.want("b", "A0", 1))
     start = rooms.get().start_cell + (0 if closed else HOUR)
     rooms.request_move(rooms.want("b", "A0", 2))
@@ -360,7 +361,7 @@ def mark(state, places, closing):
         state.requests.put(OpenRequest(f"{user}-{number}", HOUR_MS, approved=place))
         state.requests.note_approved(user, f"{user}-{number}", place)
     context = ApplyContext(state.index + 1, state.now_ms)
-    closures.mark_closed(state, context, "hq", lambda _days: closing)
+    closure_replay.mark_closed(state, context, "hq", lambda _days: closing)
     marked = [
         name.partition("-")[0] for name, request in state.requests.open.items() if request.approved_closed
     ]
@@ -373,7 +374,7 @@ def test_closure_flags_only_pending_moves_whose_original_time_it_closes():
     for bounds in (bounds for count in (0, 2, 4) for bounds in combinations(range(8), count)):
         closing = list(zip(bounds[::2], bounds[1::2], strict=True))
         overlaps = any(first < 5 and last > 2 for first, last in closing)
-        assert mark(state, places, closing) == (["ann"] * overlaps, 2 * closures.PLACE_WORK), closing
+        assert mark(state, places, closing) == (["ann"] * overlaps, 2 * closure_replay.PLACE_WORK), closing
 
 
 @pytest.mark.parametrize(
@@ -390,7 +391,7 @@ def test_closure_flags_only_pending_moves_whose_original_time_it_closes():
 def test_closure_with_too_many_pending_moves_to_check_skips_users_who_have_most(
     monkeypatch, version, users, marked, ranked
 ):
-    monkeypatch.setattr(closures, "MAX_PENDING_CHANGES_EXAMINED", 3)
+    monkeypatch.setattr(closure_replay, "MAX_PENDING_CHANGES_EXAMINED", 3)
     places = [(user, Alternative("hq", "A0", 2, 5)) for user in users]
-    work = ranked + len(marked) * closures.PLACE_WORK
+    work = ranked + len(marked) * closure_replay.PLACE_WORK
     assert mark(LargeOffice(1, version).state, places, [(0, 9)]) == (list(marked), work)

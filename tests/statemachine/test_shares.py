@@ -19,7 +19,7 @@ from deskraft.statemachine.accounts.registration.model import (
 from deskraft.statemachine.accounts.sso.model import Claims, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.accounts.users.model import EraseAccount
-from deskraft.statemachine.booking.approval.closures import mark_closed
+from deskraft.statemachine.booking.approval.closure_replay import mark_closed
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings.model import Alternative

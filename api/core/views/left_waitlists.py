@@ -1,4 +1,7 @@
-"""Tells, in the answer to a booking, that it has ended its owner's wait for a desk in another space."""
+"""Tells, in the answer to a booking, that it has ended its owner's wait for a desk in another space.
+
+Only rules version 12 ends such waits.
+"""
 
 from msgspec.structs import replace
 

@@ -32,6 +32,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.inventory.rules import affected_by_seats, check_seat_changes
+from deskraft.statemachine.spaces.spaces.affected import by_booking, count_spared
 from deskraft.statemachine.spaces.spaces.model import PutSeat, Review, ReviseSpace, SpaceChange
 from deskraft.statemachine.spaces.spaces.rules import (
     affected_by_revision,
@@ -63,7 +64,7 @@ class _Change(NamedTuple):
     @property
     def size(self) -> int:
         """The number of things that need consent."""
-        return len(self.touched) + len(self.effects.ended) + len(self.effects.zone_moves)
+        return len(by_booking(self.touched)) + len(self.effects.ended) + len(self.effects.zone_moves)
 
     @property
     def token(self) -> str:
@@ -168,7 +169,10 @@ def _confirmed(state: State, change: _Change) -> SpaceCommand:
         checks_desks = state.version >= gates.DESK_ENDS_BY_CONSENT
         consent = replace(consent, token=change.desks_token if checks_desks else token_of(touched))
     if state.version >= SINCE["Review"] and (len(touched) > MAX_AFFECTED or _scans_much(state, command)):
-        consent = replace(consent, review=Review(len(touched), token_of(touched), state.now_ms))
+        review = Review(
+            len(by_booking(touched)), token_of(touched), state.now_ms, count_spared(state, touched)
+        )
+        consent = replace(consent, review=review)
     return replace(command, consent=consent)
 
 
@@ -181,6 +185,8 @@ def _scans_much(state: State, command: SpaceCommand) -> bool:
         )
     if not isinstance(command, ReviseSpace) or command.offsets is None:
         return False
+    if state.requests.pending_change_count > MAX_AFFECTED:
+        return True
     seats = taken_days(state, command.space_id)
     return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_CHECKED_DAYS
 
@@ -251,5 +257,5 @@ def _consent_error(state: State, change: _Change) -> ApiError:
 
 def affected_error(state: State, touched: Sequence[Booking]) -> ApiError:
     """Build the `affected-changed` error for a change that affects only bookings."""
-    view = AffectedView(len(touched), token_of(touched), state.index, listed(touched, state))
+    view = AffectedView(len(by_booking(touched)), token_of(touched), state.index, listed(touched, state))
     return ApiError("affected-changed", extra_fields={"affected": view})

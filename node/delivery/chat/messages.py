@@ -64,6 +64,8 @@ def line_about(event: Event, state: State, language: Language) -> str | None:
         return None  # The local time is unchanged, and a whole office's bookings would flood the chat.
     if isinstance(event, BookingMoved) and event.cause:
         labels = _CAUSES[event.cause]
+    elif isinstance(event, BookingMoved) and booking.status == "requested":
+        labels = _WORDS[BookingRequested]
     line = f"{labels[language]}: {_place(state, booking, language)}"
     before: Booking | None = getattr(event, "before", None)
     return line if before is None else f"{line} ← {_place(state, before, language)}"

@@ -122,20 +122,13 @@ def about(event: Event, state: State, reader: Reader, dates: Sequence[Booking] =
             subject, opening = texts.change_declined
             opening = opening if by else texts.change_lapsed
             return email("moved", subject, opening, reason=reason)
-        case BookingMoved(booking=booking, before=before, by_user_id=by, approved=approved):
+        case BookingMoved(booking=booking, approved=approved) if booking.status == "requested":
+            return email("moved", texts.requested[0], texts.change_waits if approved else texts.waits)
+        case BookingMoved(booking=booking, before=before, by_user_id=by):
             openings = texts.moved[1], texts.moved_by_deputy, texts.moved_for_you
             opening = _by_whom(state, by, booking, *openings)
             struck = _facts(state, reader, (before,))[:2]
-            approval_remarks = (
-                (texts.change_waits if approved else texts.waits,) if booking.status == "requested" else ()
-            )
-            return email(
-                "moved",
-                texts.moved[0],
-                opening,
-                struck=struck,
-                remarks=approval_remarks,
-            )
+            return email("moved", texts.moved[0], opening, struck=struck)
         case BookingCancelled(booking=booking, by_user_id=by, reason=reason):
             openings = texts.cancelled[1], texts.cancelled_by_deputy, texts.cancelled_for_you
             opening = _by_whom(state, by, booking, *openings)

@@ -35,6 +35,7 @@ from deskraft.node.delivery.mail.mailboxes import (
 from deskraft.node.delivery.mail.schedule import schedule_of
 from deskraft.statemachine.accounts.users.admission import is_admitted
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingAffected
+from deskraft.statemachine.booking.lost_time import troubled_place
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.rooms.invitations import title_checksum
 from deskraft.statemachine.booking.rooms.model import (
@@ -275,7 +276,8 @@ def _alert(
     texts = _WORDS[reader.language]
     stored = filter(None, map(state.bookings.by_id.get, dict.fromkeys(alert.booking_ids)))
     groups: dict[str, list[Booking]] = {}
-    for date in sorted((date for date in stored if date.status in LIVE), key=lambda date: date.start_cell):
+    places = (troubled_place(state, date) for date in stored if date.status in LIVE)
+    for date in sorted(places, key=lambda date: date.start_cell):
         groups.setdefault((state.bookings.series_of(date) or date).id, []).append(date)
     if not groups:
         return None

@@ -12,15 +12,19 @@ class OpenRequest(Record, frozen=True):
     restarted: bool = False
     # For a pending change: the seat and time that the booking reverts to if declined.
     approved: Alternative | None = None
-    approved_closed: bool = False  # True if the space has since been closed for part of the approved time.
+    approved_closed: bool = False  # Set only before rules version 13 (`closure_replay.py`).
 
 
 class AnswerRequest(Record, frozen=True, tag=76):
-    """Approve or decline a requested booking, as staff of its space. The reason is stored in the booking's history."""
+    """Approve or decline a requested booking, as staff of its space. The reason is stored in the booking's history.
+
+    If `revision` is set and the request has changed since, the command is refused with `booking-changed`.
+    """
 
     booking_id: str
     approved: bool
     reason: str = ""
+    revision: str = ""
 
 
 class BookingRequested(Record, frozen=True, tag="booking-requested"):

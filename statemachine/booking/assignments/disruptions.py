@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.assignments.days import day_at, weekday_bit
 from deskraft.statemachine.booking.assignments.model import NO_END, Assignment, AssignmentAffected
+from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.closing import timetable_of
 from deskraft.statemachine.spaces.spaces.model import (
@@ -103,7 +104,7 @@ def announce_closure(
     `space` and `before` are from before the change, which is stored.
     """
     if tables.version >= gates.HOLDERS_NOTIFIED:
-        _announce(context, by_closure(tables, space, before, tables.spaces.rules[space.id]), reason)
+        _announce(tables, context, by_closure(tables, space, before, tables.spaces.rules[space.id]), reason)
 
 
 def announce_outages(
@@ -111,17 +112,17 @@ def announce_outages(
 ) -> None:
     """Notify the holders of a seat who lose time to its new outages."""
     if tables.version >= gates.HOLDERS_NOTIFIED and outages:
-        _announce(context, by_outages(tables, desks_of(tables, seat), outages), reason)
+        _announce(tables, context, by_outages(tables, desks_of(tables, seat), outages), reason)
 
 
 def announce_broken(tables: Tables, context: ApplyContext, desk: Assignment) -> None:
     """Notify the holder of a new assignment if its seat is out of service on one of its dates."""
     seat = tables.spaces.details_of(desk.space_id, desk.seat_id)
     if tables.version >= gates.HOLDERS_NOTIFIED and seat is not None:
-        _announce(context, by_outages(tables, (desk,), seat.outages), "")
+        _announce(tables, context, by_outages(tables, (desk,), seat.outages), "")
 
 
-def _announce(context: ApplyContext, disruptions: list[Disruption], reason: str) -> None:
+def _announce(tables: Tables, context: ApplyContext, disruptions: list[Disruption], reason: str) -> None:
     """Emit one event for each holder.
 
     It names the holder's first desk, and spans the dates of all of them.
@@ -135,6 +136,8 @@ def _announce(context: ApplyContext, disruptions: list[Disruption], reason: str)
     for desk, span, outage in by_holder.values():
         cause = reason or (outage.reason if outage else "")
         context.record(AssignmentAffected(replace(desk, released=()), span, outage, cause, context.now_ms))
+        if tables.version >= gates.BOOKING_PAUSES_WAIT:
+            serve_again(tables, context, desk.user_id)  # An unusable desk pauses no waitlist entry.
 
 
 def _loses_time(before: Hours, after: Hours) -> bool:

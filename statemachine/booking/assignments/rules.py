@@ -64,8 +64,8 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     if (refusal := spaces.refusal_of_consent(context, touched, consent)) is not None:
         return refusal
     assignment, position = add(tables, context, new, command.offsets, actor_id)
-    spaces.resolve_affected(tables, context, actor_id, touched, consent)
-    detail = ", ".join(filter(None, (new.id, spaces.describe(*spaces.counts_of(touched, consent), ""))))
+    counts = spaces.resolve_affected(tables, context, actor_id, touched, consent)
+    detail = ", ".join(filter(None, (new.id, spaces.describe(*counts, ""))))
     audit.record(tables, context.index, position, actor_id, "desk-assigned", new.user_id, detail)
     return Outcome("ok", context.index, position, assignment)
 

@@ -98,6 +98,13 @@ def is_checked_in(tables: Tables, booking: Booking) -> bool:
     return False
 
 
+def is_later(revision: str, other: str) -> bool:
+    """Return whether one `index.position` comes after another. Any other text is accepted, in some order."""
+    return [(len(part), part) for part in revision.split(".")] > [
+        (len(part), part) for part in other.split(".")
+    ]
+
+
 def is_zone_move(step: BookingChange) -> bool:
     """Return whether a step moved a booking back to its local time after new time zone data."""
     return step.kind == "moved" and not step.by_user_id

@@ -174,6 +174,15 @@ def after_decline(payment: Payment) -> Bill:
     return replace(payment, dues=dues, approved_dues=()), "declined"
 
 
+def after_losing_approved(payment: Payment, requested: Booking, approved: Booking) -> Bill:
+    """Return the bill of a pending change whose approved place is taken away: the requested time alone."""
+    here = (due for due in payment.dues if due.space_id == requested.space_id)
+    forfeited = outside(intersection(payment.dues, payment.forfeited), approved.start_cell, approved.end_cell)
+    dues = union(forfeited, within(here, requested.start_cell, requested.end_cell))
+    payment = replace(payment, dues=dues, approved_dues=(), forfeited=forfeited, affected_ms=0)
+    return payment, "unavailable"
+
+
 def after_end(
     tables: Tables,
     context: ApplyContext,

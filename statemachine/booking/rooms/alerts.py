@@ -5,6 +5,7 @@ A member is reminded at the lead time in their own settings. Guests have no sett
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
+from deskraft.statemachine.booking.lost_time import troubled_place
 from deskraft.statemachine.booking.rooms.invitations import QUEUE_WORK, count_email, queue_alert
 from deskraft.statemachine.booking.rooms.model import Attendee, AttendeeAffected, AttendeeReminded, Meeting
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
@@ -22,11 +23,12 @@ def record_affected(tables: Tables, context: ApplyContext, booking: Booking, rea
     )
     context.record(BookingAffected(booking, reason, context.now_ms, is_merged))
     if tables.version >= gates.ATTENDEE_ALERTS and booking.id in tables.meetings.by_booking:
-        tables.meetings.note_closure(booking, reason)
+        tables.meetings.note_closure(tables.bookings.by_id[booking.id], reason)
 
 
 def announce_closure(tables: Tables, context: ApplyContext, booking: Booking, meeting: Meeting) -> None:
     """Send the closure notice to the attendees who have not declined: all members, and the guests who were emailed an invitation."""
+    booking = troubled_place(tables, booking)
     for attendee in meeting.attendees:
         if attendee.status == "invited" and (attendee.user_id or attendee.mailed):
             reason = meeting.closure_reason

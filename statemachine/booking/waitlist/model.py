@@ -61,6 +61,11 @@ class WaitlistEntry(Record, frozen=True, tag="waiter"):
         """The sort key by which competing entries are served."""
         return self.index, self.position
 
+    @property
+    def joined_revision(self) -> str:
+        """The revision of the change that created the entry."""
+        return f"{self.index}.{self.position}"
+
 
 class Postponed(Record, frozen=True):
     """A scheduled retry of a waitlist entry that a time-limited restriction kept from a free seat. The retry runs at `due_ms`."""

@@ -139,7 +139,7 @@ def _verdict(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, liste
 def _may_promote(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
     if waiter.is_late and not late.has_deadline(tables, waiter.want.space_id):
         return False  # Without a release, a late promotion that its user never saw would be charged.
-    return tables.version < gates.ONE_PROMOTION_AT_A_TIME or not one_seat.is_seated(tables, context, waiter)
+    return tables.version < gates.ONE_PROMOTION_AT_A_TIME or not one_seat.is_paused(tables, context, waiter)
 
 
 def _postpone(tables: Tables, waiter: WaitlistEntry, due_ms: int) -> None:

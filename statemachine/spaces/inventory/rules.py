@@ -64,10 +64,11 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         )
     _store(tables, context, actor, before, command)
     opens_more = any(ranges for _, ranges in freed)
-    spaces.resolve_affected(tables, context, actor, touched, command.consent, opens_more=opens_more)
+    affected, cancelled = spaces.resolve_affected(
+        tables, context, actor, touched, command.consent, opens_more=opens_more
+    )
     offer_seats(tables, context, before.id, freed)
     assignments.follow_space(tables, context, before.id, actor)
-    affected, cancelled = spaces.counts_of(touched, command.consent)
     counts = {"added": command.added, "changed": command.changed, "deleted": command.deleted}
     parts = [f"{len(seats)} {action}" for action, seats in counts.items() if seats]
     detail = ", ".join(filter(None, (*parts, spaces.describe(affected, cancelled, command.consent.reason))))

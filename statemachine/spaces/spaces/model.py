@@ -311,6 +311,7 @@ class Review(Record, frozen=True):
     count: int
     token: str
     at_ms: int
+    spared: int = 0  # The number of these bookings that lose only one of their two places.
 
 
 class PendingChange(Record, frozen=True):

@@ -11,7 +11,8 @@ if a booking ends after their `until_cell`.)
 The command carries a token of the list of affected bookings that the administrator saw. If the current list differs, the
 command is refused (`affected-changed`), so no booking is affected without review. Otherwise all affected bookings are either
 kept, valid to their end, or cancelled, each with an event that gives the reason. For a large change, later log entries do that
-(`pending.py`), so no number of bookings can prevent a change.
+(`pending.py`), so no number of bookings can prevent a change. A booking whose change awaits approval has two
+places, and loses only those that the change touches (`affected.py`).
 
 **Fixed desks.** The token also covers the fixed desks that a change ends. A closure or an outage ends none
 and needs no consent for them; their holders are notified (`assignments/disruptions.py`).
@@ -31,17 +32,15 @@ from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive.sweep import start_retention
-from deskraft.statemachine.booking.approval.closures import mark_closed
+from deskraft.statemachine.booking.approval.closure_replay import mark_closed
+from deskraft.statemachine.booking.approval.held_places import approved_on
 from deskraft.statemachine.booking.assignments import disruptions
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.assignments.model import Assignment
-from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.lost_time import record_losses
-from deskraft.statemachine.booking.passes.charging import note_affected
 from deskraft.statemachine.booking.policies import is_override_valid, is_policy_valid
 from deskraft.statemachine.booking.rooms import limits as rooms
-from deskraft.statemachine.booking.rooms.alerts import record_affected
 from deskraft.statemachine.booking.waitlist.rechecks import defer_space
 from deskraft.statemachine.booking.waitlist.refit import (
     are_windows_valid,
@@ -74,7 +73,7 @@ from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.inventory.model import NeverBooked
-from deskraft.statemachine.spaces.spaces import pending
+from deskraft.statemachine.spaces.spaces import affected, pending
 from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid, closed_around, timetable_of
 from deskraft.statemachine.spaces.spaces.model import (
     DAYS_OF_WEEK,
@@ -172,9 +171,10 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     )  # fmt: skip
     old_rules = rules_of(tables, before.id)
     lost = ranges, timetables = _lost_by_revision(tables, command)
-    mark_closed(
-        tables, context, space.id, lambda days: closed_around(*timetables, days) if timetables else ranges
-    )
+    if tables.version < gates.CHANGE_TAKES_ONE_PLACE:
+        mark_closed(
+            tables, context, space.id, lambda days: closed_around(*timetables, days) if timetables else ranges
+        )
     record_losses(tables, context.now_ms, space.id)
     tables.put_space(space)
     tables.spaces.put_rules(command.rules)
@@ -199,18 +199,17 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     action = (
         "space-revised" if retired == old_rules.retired else "space-retired" if retired else "space-restored"
     )
-    resolve_affected(tables, context, actor, touched, command.consent, opens_more=bool(eligible))
+    counts = resolve_affected(tables, context, actor, touched, command.consent, opens_more=bool(eligible))
     serve_all(tables, context, eligible)
     disruptions.announce_closure(tables, context, before, old_rules, command.consent.reason)
-    affected, cancelled = counts_of(touched, command.consent)
-    detail = describe(affected, cancelled, command.consent.reason)
+    detail = describe(*counts, command.consent.reason)
     audit.record(tables, context.index, position, actor, action, space.id, detail)
     if retired:
         users.dismiss_staff(tables, context, actor, space.id)
     # With `one_seat_everywhere`, this space's hours decide when its fixed-desk holders may book other spaces.
     if retired or tables.spaces.exclusive:
         assignments.follow_space(tables, context, space.id, actor)
-    change = SpaceChange(space.id, "", space.revision, affected, cancelled)
+    change = SpaceChange(space.id, "", space.revision, *counts)
     return Outcome("ok", context.index, position, change)
 
 
@@ -258,16 +257,15 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     pending.announce_names(tables, context, space)
     pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost, shrunk=shrunk)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
-    resolve_affected(tables, context, actor, touched, command.consent, opens_more=bool(freed))
+    counts = resolve_affected(tables, context, actor, touched, command.consent, opens_more=bool(freed))
     disruptions.announce_outages(tables, context, details, outages, command.consent.reason)
     offer_seats(tables, context, space.id, [(details, freed)])
     if details.retired or details.kind or details.outages:
         assignments.follow_space(tables, context, space.id, actor)
-    affected, cancelled = counts_of(touched, command.consent)
     action = "seat-added" if command.new else "seat-retired" if listed and details.retired else "seat-revised"
-    detail = describe(affected, cancelled, command.consent.reason)
+    detail = describe(*counts, command.consent.reason)
     audit.record(tables, context.index, position, actor, action, f"{space.id}/{details.seat_id}", detail)
-    change = SpaceChange(space.id, details.seat_id, revised.revision, affected, cancelled)
+    change = SpaceChange(space.id, details.seat_id, revised.revision, *counts)
     return Outcome("ok", context.index, position, change)
 
 
@@ -332,6 +330,10 @@ def _live_bookings_in(tables: Tables, space_id: str, ranges: Ranges, now_ms: int
                 booking = tables.bookings.by_id[booking_id]
                 if booking.end_cell * CELL_MS > now_ms and _meets(booking, ranges):
                     bookings.append(booking)
+    for seat_id in tables.occupancy.seat_ids(space_id) if tables.requests.approved_by_seat else ():
+        bookings += (
+            place for place in approved_on(tables, space_id, seat_id, now_ms) if _meets(place, ranges)
+        )
     return bookings
 
 
@@ -350,7 +352,10 @@ def _cells_on(ranges: Ranges, day: int) -> int:
 def affected_by_seat(tables: Tables, details: SeatDetails, now_ms: int) -> list[Booking]:
     """Return the bookings for which the new details make the seat unavailable or the room too small, in start order."""
     lost, shrinks = _lost_by_seat(tables, details), rooms.shrinks(tables, details)
-    live = live_bookings_of_seat(tables, details.space_id, details.seat_id, now_ms) if lost or shrinks else []
+    if not (lost or shrinks):
+        return []
+    seat = details.space_id, details.seat_id
+    live = live_bookings_of_seat(tables, *seat, now_ms) + approved_on(tables, *seat, now_ms)
     return _in_order(
         [
             booking
@@ -477,11 +482,11 @@ def refusal_of_consent(
     context: ApplyContext, touched: list[Booking], consent: ChangeConsent, ended: Sequence[Assignment] = ()
 ) -> Outcome | None:
     """Refuse if the affected bookings or ending fixed desks are too many, or not those the caller saw."""
-    affected = consent.review or Affected(len(touched), token_of(touched))
+    listed = consent.review or Affected(len(affected.by_booking(touched)), token_of(touched))
     context.work += len(ended)
-    token = token_with(affected.token, [desk.id for desk in ended])
+    token = token_with(listed.token, [desk.id for desk in ended])
     if token != consent.token:
-        return context.refuse("affected-changed", details=Affected(affected.count + len(ended), token))
+        return context.refuse("affected-changed", details=Affected(listed.count + len(ended), token))
     if len(touched) > MAX_AFFECTED:
         return context.refuse("too-many-affected", details=Limit(MAX_AFFECTED))
     return None
@@ -495,22 +500,35 @@ def resolve_affected(
     consent: ChangeConsent,
     *,
     opens_more: bool = False,
-) -> None:
-    """Cancel or keep the affected bookings as the consent specifies, and emit an event for each.
+) -> tuple[int, int]:
+    """Keep or take away the touched places. Return the numbers of affected and of cancelled bookings.
 
     If the change also `opens_more` to the waitlist, the whole waitlist is tried afterwards. A cancellation
     alone offers only its own time, which could pass over an earlier entry for the hours next to it.
     """
-    if opens_more and touched and consent.then != "keep" and tables.version >= gates.CHANGE_KEEPS_QUEUE_ORDER:
+    places_by_booking, review = affected.by_booking(touched), consent.review
+    count = review.count if review else len(places_by_booking)
+    spared = review.spared if review else affected.count_spared(tables, touched)
+    if opens_more and _may_promote(tables, touched, consent):
         defer_space(tables, context, touched[0].space_id)
-    for booking in touched:
-        if pending.cancel_if_due(tables, context, booking):
+    for booking_id, places in places_by_booking.items():
+        if pending.cancel_if_due(tables, context, tables.bookings.by_id[booking_id]):
+            continue
+        if not (held := affected.still_held(tables, places)):
             continue
         if consent.then == "keep":
-            note_affected(tables, booking, context.now_ms)
-            record_affected(tables, context, booking, consent.reason)
+            affected.keep(tables, context, held[-1], consent.reason, context.now_ms)
         else:
-            cancel_and_free(tables, context, booking, actor, consent.reason, revoked=True)
+            affected.take_away(tables, context, held, actor, consent.reason)
+    return count, count - spared if consent.then == "cancel" else 0
+
+
+def _may_promote(tables: Tables, touched: list[Booking], consent: ChangeConsent) -> bool:
+    """Return whether resolving the touched places may serve some waitlist entries ahead of their turn."""
+    if consent.then != "keep":
+        return bool(touched) and tables.version >= gates.CHANGE_KEEPS_QUEUE_ORDER
+    is_anybody_waiting = any(place.user_id in tables.waitlist.by_user for place in touched)
+    return is_anybody_waiting and tables.version >= gates.BOOKING_PAUSES_WAIT
 
 
 def freed_by(tables: Tables, details: SeatDetails, *, listed: bool) -> Ranges:
@@ -544,17 +562,11 @@ def _ranges_of(details: SeatDetails) -> Ranges:
     return [(outage.start_cell, outage.end_cell) for outage in details.outages]
 
 
-def counts_of(touched: list[Booking], consent: ChangeConsent) -> tuple[int, int]:
-    """Return the number of bookings that a change affects, and the number that it cancels."""
-    affected = len(touched) if consent.review is None else consent.review.count
-    return affected, affected if consent.then == "cancel" else 0
-
-
-def describe(affected: int, cancelled: int, reason: str) -> str:
+def describe(count: int, cancelled: int, reason: str) -> str:
     """Return the audit log text that reports how many affected bookings were kept or cancelled, and why."""
-    if not affected:
+    if not count:
         return reason
-    fate = f"{cancelled} bookings cancelled" if cancelled else f"{affected} bookings kept"
+    fate = f"{cancelled} bookings cancelled" if cancelled else f"{count} bookings kept"
     return f"{fate}: {reason}" if reason else fate
 
 

@@ -6,6 +6,7 @@
 | `actions` | what members and staff do |
 | `paid_once`, `one_truth`, `repeating` | the three properties |
 | `one_date` | a change of one date of a series stays on that date |
+| `pending_changes`, `waiting` | the actions and properties of pending changes, and of the waitlist |
 | `runs` | turns a seed into steps, plays them, and shrinks a failing run |
 
 Unlike `tests/api/invariants`, the audit predicts nothing: it accepts any refusal, and only compares public

@@ -101,13 +101,6 @@ def walk_in(office, random):
         _send_for(office, random, "bookings", _place(office, random) | now)
 
 
-@action(2)
-def wait(office, random):
-    for _, taken in _some(random, office.live_bookings()):
-        place = {"space_id": "hq", "seat_id": taken["seat_id"], "starts_at": taken["starts_at"]}
-        _send_for(office, random, "waitlist", place)
-
-
 @action(7)
 def move(office, random):
     for login, booking in _some(random, office.live_bookings()):

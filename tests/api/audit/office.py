@@ -116,8 +116,8 @@ class Office:
         self.now = moment
         self._answers.clear()
 
-    def send(self, method, path, body=None, by=ADMIN):
-        answer = self.cluster.request(by, method, f"/api/v1/{path}", body)
+    def send(self, method, path, body=None, by=ADMIN, headers=None):
+        answer = self.cluster.request(by, method, f"/api/v1/{path}", body, headers)
         assert answer.code != "invalid-body", (path, body, answer)
         self.cluster.finish_deferred_work()
         self._answers.clear()
@@ -171,12 +171,13 @@ class Office:
         chosen = [each for each in own + of_club if "passes_required" not in each.get("inherited", {})]
         return bool(chosen) and not chosen[0]["passes_required"]
 
-    def bookings(self, login, query="when=upcoming"):
-        """Return a person's own list of bookings."""
+    def bookings(self, login, query="when=upcoming", *, everywhere=False):
+        """Return a person's own list of bookings, in the main space unless `everywhere` is set."""
         path = f"admin/users/{self.ids[login]}/bookings" if self.is_blocked(login) else "bookings"
         page = self.read(f"{path}?limit=200&{query}", self.reader(login))
         assert page["next"] is None
-        return [each for each in page["items"] if each["user_id"] == self.ids[login]]
+        own = [each for each in page["items"] if each["user_id"] == self.ids[login]]
+        return [each for each in own if everywhere or each["space_id"] == "hq"]
 
     def live_bookings(self):
         """Return everybody's coming and running bookings with their owners, earliest first."""

@@ -5,10 +5,12 @@ from datetime import datetime
 from random import Random
 from typing import NamedTuple
 
+from tests.api.audit import pending_changes  # noqa: F401  # The module registers its actions.
 from tests.api.audit.actions import ACTIONS
 from tests.api.audit.office import DAY, FIRST_DAY, WEEKDAYS, Office, at
 from tests.api.audit.one_truth import OneTruth
 from tests.api.audit.paid_once import PaidOnce
+from tests.api.audit.waiting import Waiting
 
 DAYS = 92
 STEPS = 130
@@ -43,14 +45,17 @@ def play(seed, steps=None, until=lambda office: False):
     office = Office(Random(seed))
     with closing(office.cluster):
         books, screens = PaidOnce(office), OneTruth(office)
+        waiting = Waiting(office)
         for step in steps_of(seed) if steps is None else steps:
             _pass_time(office, books, step.moment)
+            waiting.check()
             writes = len(office.log)
             ACTIONS[step.action][0](office, Random(step.seed))
             if any(line.endswith("-> ok") for line in office.log[writes:]):
                 office.reached[step.action] += 1
                 books.observe()
                 books.check()
+                waiting.check()
                 screens.check(Random(step.seed))
             if until(office):
                 return office

@@ -116,7 +116,11 @@ async def test_front_desk_shows_an_early_member_as_present_in_the_adjoining_book
 
 
 async def wait_in_berlin(office, **wish):
-    """Let Alice wait for two hours in Berlin, where both desks are taken."""
+    """Let Alice wait for two hours in Berlin, where both desks are taken.
+
+    Only rules version 12 ends such a wait for a desk elsewhere.
+    """
+    office.node.replica.state.version = 12
     time = {"space_id": "berlin", "starts_at": office.place(1)["starts_at"], "slots": 2}
     for seat_id in "D1", "D2":
         await office.post(BOOKINGS, time | {"seat_id": seat_id}, status=201)

@@ -85,8 +85,8 @@ class Cluster:
     def drop_session(self, login):
         self._sessions.pop(login, None)
 
-    def request(self, login, method, path, body=None):
-        return self._run(self._request(login, method, path, body))
+    def request(self, login, method, path, body=None, headers=None):
+        return self._run(self._request(login, method, path, body, headers))
 
     def race(self, *requests):
         """Send several requests at once, and return their answers in the same order."""
@@ -96,8 +96,8 @@ class Cluster:
 
         return self._run(send_all())
 
-    async def _request(self, login, method, path, body):
-        headers = {"Authorization": f"Bearer {await self._token(login)}"}
+    async def _request(self, login, method, path, body, headers=None):
+        headers = {"Authorization": f"Bearer {await self._token(login)}", **(headers or {})}
         async with self._node.client.session.request(
             method, self._node.client.make_url(path), json=body, headers=headers
         ) as response:

@@ -179,6 +179,9 @@ class Machine(RuleBasedStateMachine):
         self.cluster.finish_deferred_work()
         state = self.cluster.state
         is_free_until_check_in = state.version >= gates.PROMOTION_FREE_UNTIL_CHECK_IN
+        for booking_id in ids if cause.action == "revoke" else ():
+            if state.bookings.by_id[booking_id].status == "requested":
+                self.lose_approved_place(self.model.bookings[booking_id])
         for new in self.cluster.bookings():
             old = self.model.bookings.get(new.id)
             if new != old:
@@ -202,6 +205,11 @@ class Machine(RuleBasedStateMachine):
         )
         self.model.awaited = {booking.id for booking in unseen if check_in_due_ms(state, booking)}
         self.check_settled()
+
+    def lose_approved_place(self, booking):
+        """Note that a change of the space has turned a pending change into a plain request."""
+        self.reach("approved place taken away")
+        del self.model.approved[booking.id]
 
     def conclude(self, answer, cause, ids):
         """Check that a refused API call changed no booking, then call `observe`."""

@@ -116,10 +116,11 @@ def test_model_accepts_a_check_in_that_carries_over():
         assert office.model.bookings[later].checked_in
 
 
-def test_model_accepts_a_wait_that_a_desk_in_another_space_ends():
+def test_model_accepts_a_wait_that_a_desk_in_another_space_pauses():
     with scripted() as office:
-        for seat in office.model.spaces["night"].zone_of_seat:
-            office.take("guest", seat, 10, 12, by="admin")
+        seats = office.model.spaces["night"].zone_of_seat
+        taken = [office.take("guest", seat, 10, 12, by="admin") for seat in seats]
         office.wait("ann", "ann", replace(office.place("N1", 10, 12), seat=""))
         office.take("ann", "A1", 10, 12)
-        assert office.reached["wait ended by a desk in another space"] == 1
+        office.cancel("admin", taken[0])
+        assert len(office.waits) == 1

@@ -28,11 +28,16 @@ def requests(space_id: str) -> None:
     for booking in pending:
         when = render.span(booking.starts_at, booking.ends_at, None)
         requester = render.person(booking.user) if booking.user else "–"
+        held = booking.approved_place
+        change = (
+            f"instead of {held.seat_id}, {render.span(held.starts_at, held.ends_at, None)}" if held else ""
+        )
+        outage = format_outage(booking.outage) if booking.outage else ""
         table.add_row(
             booking.seat_id,
             when,
             requester,
-            "; ".join(filter(None, (format_outage(booking.outage) if booking.outage else "", booking.note))),
+            "; ".join(filter(None, (change, outage, booking.note))),
             f"{booking.lapses_at:%Y-%m-%d %H:%M}",
             booking.id,
         )

@@ -8,7 +8,6 @@ from deskraft.client.cli import completion, context, hints, relative_dates, rend
 from deskraft.client.cli.commands.booking.bookings import (
     check_in_hint,
     describe_booking,
-    left_waitlists,
     print_each,
     wish_of,
 )
@@ -78,7 +77,6 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
         for booking in bookings
         for line in (
             describe_booking(render.booked(booking), booking, spaces),
-            *left_waitlists(booking),
             *check_in_hint(booking),
         )
     ]

@@ -251,18 +251,9 @@ def book(
     context.show(
         booking,
         f"{render.booked(booking)} {booking.seat_label} in {space.name if space else booking.space_id}: {when}",
-        *left_waitlists(booking),
         *check_in_hint(booking),
         f"Cancel it with: deskraft cancel {booking.id}{context.server_option()}",
     )
-
-
-def left_waitlists(booking: Booking) -> list[str]:
-    """Return a line for each space in which the booking has ended its owner's wait for a desk."""
-    day = f"{booking.starts_at:%Y-%m-%d}"
-    return [
-        f"This desk ends the wait for any desk in {space_id} on {day}." for space_id in booking.left_waitlists
-    ]
 
 
 def check_in_hint(booking: Booking) -> list[str]:
@@ -350,18 +341,41 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
       deskraft cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
 
+    waits: list[str] = []
+
     async def work(client: Client) -> Booking:
         if date is None:
             resolved_id = await typed_arguments.booking_id_or_seat(client, booking_id)
         else:
             resolved_id = (await typed_arguments.booking_at(client, booking_id, date, time)).id
         await lost_refunds.confirm_booking(client, resolved_id)
-        return await client.cancel(resolved_id, reason=reason)
+        cancelled = await client.cancel(resolved_id, reason=reason)
+        if not context.wants_json():
+            waits.extend(await _waits_during(client, cancelled))
+        return cancelled
 
     booking = context.run(work, explain=lambda refused: hints.advise(refused, booking=booking_id))
     when = render.span(booking.starts_at, booking.ends_at, booking.timezone)
     time_lines = [] if booking.id == booking_id else [when]
-    context.show(booking, f"Cancelled {booking.seat_label} in {booking.space_id}: {booking.id}", *time_lines)
+    context.show(
+        booking, f"Cancelled {booking.seat_label} in {booking.space_id}: {booking.id}", *time_lines, *waits
+    )
+
+
+async def _waits_during(client: Client, cancelled: Booking) -> list[str]:
+    """Return a line for each waitlist entry of the booking's owner that goes on, or was served, at its time."""
+    try:
+        entries = await client.waitings(user_id=cancelled.user_id) if cancelled.user_id else []
+    except NoNodeAnswers, Refused:
+        return []  # The cancellation has succeeded.
+    server = context.server_option()
+    return [
+        f"The waitlist has booked a seat for that time. Cancel it with: deskraft cancel {entry.booking_id}{server}"
+        if entry.booking_id
+        else f"The wait for that time goes on. Leave it with: deskraft waitlist leave {entry.id}{server}"
+        for entry in entries
+        if entry.starts_at < cancelled.ends_at and cancelled.starts_at < entry.ends_at
+    ]
 
 
 @click.command()

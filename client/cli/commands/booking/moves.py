@@ -3,7 +3,7 @@
 import click
 
 from deskraft.client.cli import completion, context, hints, terminal, typed_arguments
-from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking, left_waitlists
+from deskraft.client.cli.commands.booking.bookings import check_in_hint, describe_booking
 from deskraft.client.errors import Refused
 from deskraft.client.models import Alternative, Booking, Space
 lazy from deskraft.client._async_client import Client
@@ -62,12 +62,10 @@ def move(booking_id: str, seat: str | None, date: str | None, time: str | None, 
             hints.advise(refused, booking=booking_id, **({"date": date} if date else {}))
 
     booking = context.run(work, explain=explain)
-    waits = ["It waits for approval there."] if booking.status == "requested" else []
+    opening = "Waiting for approval:" if booking.status == "requested" else "Moved to"
     context.show(
         booking,
-        describe_booking("Moved to", booking, spaces),
-        *waits,
-        *left_waitlists(booking),
+        describe_booking(opening, booking, spaces),
         *check_in_hint(booking),
     )
 
@@ -114,6 +112,4 @@ def undo(booking_id: str) -> None:
 
     booking = context.run(work)
     opening = "Restored, and awaits approval:" if booking.status == "requested" else "Restored"
-    context.show(
-        booking, describe_booking(opening, booking, spaces), *left_waitlists(booking), *check_in_hint(booking)
-    )
+    context.show(booking, describe_booking(opening, booking, spaces), *check_in_hint(booking))

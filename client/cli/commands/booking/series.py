@@ -12,7 +12,6 @@ from deskraft.client.cli.commands.booking.bookings import (
     describe_booking,
     for_person,
     format_refusal,
-    left_waitlists,
     print_each,
     user_id_of,
     wish_of,
@@ -104,7 +103,6 @@ def _planned_lines(planned: Planned, spaces: dict[str, Space]) -> list[str]:
         for item in planned.items
     ]
     lines += [f"Not {day}: the clocks skip that time" for day in planned.passed_over]
-    lines += [line for item in planned.items if item.booking for line in left_waitlists(item.booking)]
     lines += next((check_in_hint(item.booking) for item in planned.items if item.booking), [])
     return lines
 

@@ -95,6 +95,7 @@ def waitlist_join(
         f"It was free: booked as {waiting.booking_id}"
         if waiting.booking_id
         else f"{'You are' if login is None else login + ' is'} number {waiting.position} on the waitlist. Leave it with: {leave}",
+        *_other_seat_lines(waiting),
     )
 
 
@@ -130,11 +131,21 @@ def waitlist_show(waiting_id: str | None, login: str | None) -> None:
         state = {"waiting": f"number {item.position}", "promoted": f"booked as {item.booking_id}"}.get(
             item.status, item.status
         )
+        if item.paused:
+            state += ", but paused: another seat is booked"
         if item.lacks_passes:
             state += ", but skipped: too few passes"
         table.add_row(when, item.space_id, item.seat_id or _any(item), state, item.id)
     empty_message = f"{'You are' if login is None else login + ' is'} on no waitlist. Join one with: deskraft waitlist join --help"
     context.show({"items": items}, table if items else empty_message)
+
+
+def _other_seat_lines(entry: Waiting) -> list[str]:
+    if entry.paused:
+        return ["The wait is paused while the other seat for this time is booked."]
+    if entry.second_seat:
+        return ["Another seat is booked for this time. If this one frees up, both are kept and charged."]
+    return []
 
 
 def _any(item: Waiting) -> str:

@@ -319,7 +319,8 @@ def _decline_series(office: Office) -> Command:
     add_requests(office, office.now_ms + DAY_MS, count)
     ids = tuple(each.id for each in office.held_by_waiters[:count])
     office.state.bookings.add_series(Series("asked", MEMBER, "FREQ=DAILY", ids, office.now_ms, "1.0"))
-    return AnswerSeries("asked", approved=False)
+    shown = tuple((each, office.state.bookings.by_id[each].revision) for each in ids)
+    return AnswerSeries("asked", approved=False, shown=shown)
 
 
 @command(CreateSpace)

@@ -50,6 +50,9 @@ class OwedBookings:
             return None
         booking_id = event.booking.id
         owed = self._owed.get(booking_id)
+        if owed == "cancel" and isinstance(event, BookingMoved) and event.cause == "declined":
+            del self._owed[booking_id]  # The change took away the requested place of a pending change.
+            return None
         if owed == "cancel" and not isinstance(event, BookingCancelled):
             return f"{booking_id} had {type(event).__name__} although a change cancels it"
         if owed == "keep" and isinstance(event, BookingMoved):

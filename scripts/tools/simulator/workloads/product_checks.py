@@ -63,6 +63,7 @@ from deskraft.statemachine.spaces.spaces.model import SeatRevised, SpaceRevised
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.deadlines import deadline_complaints
 from scripts.tools.simulator.workloads.deferral import OwedBookings
+from scripts.tools.simulator.workloads.new_seats import NewSeats
 from scripts.tools.simulator.workloads.quotas import Held, Quotas, Range
 from scripts.tools.simulator.workloads.transfers import originals
 from scripts.tools.simulator.workloads.user_actions import ANNEX, HEAD, HOURS, closed_days, opening_of
@@ -153,6 +154,9 @@ class Replay:
         self._returning: tuple[str, EventPosition] | None = (
             None  # Where an undo's pending change would follow.
         )
+        # Where a pending change that has lost its approved place goes on as a plain request.
+        self._losing_place: tuple[str, EventPosition] | None = None
+        self._new_seats = NewSeats()
         self._index = 0
         self._line: dict[str, WaitlistEntry] = {}  # The waitlist entries by id, in the order of joining.
         self._now_ms = 0
@@ -179,6 +183,7 @@ class Replay:
                 self._over[booking_id] = self._live.pop(booking_id)
         self._by_who_may(place, event)
         self._follow_other_spaces(event)
+        self._new_seats.see(place, event)
         if violation := self._owed.see(event):
             self._complain(place, violation)
         match event:
@@ -216,7 +221,7 @@ class Replay:
                     (opening_of(day), opening_of(day) + 12 * HOURS) for day in closed_days(event.rules)
                 ]
                 fresh = [each for each in self._closed if each not in before]
-                self._changed(place, [each for each in self._live.values() if _meets(each, fresh)])
+                self._changed(place, self._touched(fresh))
             case SeatRevised(details=details, by_user_id=by) if details.space_id == ANNEX:
                 self._by_administrator(place, by)
                 ranges = tuple((it.start_cell, it.end_cell) for it in details.outages)
@@ -227,15 +232,18 @@ class Replay:
                 self._out[details.seat_id] = ranges
                 self._zones[details.seat_id] = details.zone
                 (self._large.add if details.values else self._large.discard)(details.seat_id)
-                of_seat = [each for each in self._live.values() if each.seat_id == details.seat_id]
-                touched = [each for each in of_seat if _meets(each, fresh)]
-                self._changed(place, touched)
+                self._changed(place, self._touched(fresh, details.seat_id))
+            case BookingRequested(booking=booking) if self._losing_place == (booking.id, place):
+                self._over.pop(booking.id, None)
+                self._live[booking.id] = booking
             case (
                 BookingAffected(booking=booking, reason=reason)
                 | BookingCancelled(booking=booking, reason=reason)
             ):
                 self._notified(place, booking, reason)
                 if isinstance(event, BookingCancelled):
+                    if self._approved.get(booking.id) == place_of(booking):
+                        self._losing_place = booking.id, (place[0], place[1] + 1)
                     self._note_cancellation(booking.id)
                     self._live.pop(booking.id, None)
                     self._approved.pop(booking.id, None)
@@ -270,6 +278,8 @@ class Replay:
                 if booking.id in self._live:
                     self._live[booking.id] = booking
             case BookingMoved(booking=booking) if booking.space_id == ANNEX:
+                if event.cause == "declined":
+                    self._notified(place, booking, event.reason)
                 self._moved(place, event)
             case WaitingBegun(waiter=waiter) if waiter.want.space_id == ANNEX:
                 self._line[waiter.id] = waiter
@@ -335,6 +345,18 @@ class Replay:
                     )
 
     # Changes to the space, and the bookings that they affect.
+
+    def _touched(self, ranges: list[Range], seat_id: str = "") -> list[Booking]:
+        """Return the live bookings that hold some of this time, on this seat or on any."""
+        count = 2 if self.version >= gates.CHANGE_TAKES_ONE_PLACE else 1
+        return [
+            booking
+            for booking in self._live.values()
+            if any(
+                seat_id in ("", each.seat_id) and _meets(each, ranges)
+                for each in self._places_of(booking)[:count]
+            )
+        ]
 
     def _changed(self, place: EventPosition, touched: list[Booking]) -> None:
         self._settled(place)
@@ -573,7 +595,7 @@ class Replay:
                 and other.conditions == waiter.conditions
                 and not (other.declined_seats and booking.status == "requested")
                 and self._may_have(other.user_id, _wish(other)[1:])
-                and not self._has_promoted_seat(other.user_id, _wish(other)[1:])
+                and not self._may_be_paused(other)
                 and self._may_sit(other.user_id, booking.seat_id)
             ):
                 self._complain(place, f"{waiter.id} was served before {other.id}")
@@ -591,13 +613,32 @@ class Replay:
         else:
             self._promoted_elsewhere.pop(booking.id, None)
 
+    def _may_be_paused(self, waiter: WaitlistEntry) -> bool:
+        """Return whether another seat of the entry's user may keep the entry from a promotion."""
+        if self.version >= gates.BOOKING_PAUSES_WAIT and self._new_seats.may_pause(waiter):
+            return True
+        return self._has_promoted_seat(waiter.user_id, _wish(waiter)[1:])
+
     def _has_promoted_seat(self, user_id: str, time: Range) -> bool:
         """Return whether an earlier promotion keeps the user from another one during this time."""
         return self.version >= gates.ONE_PROMOTION_AT_A_TIME and any(
             booking.user_id == user_id != ERASED
             and booking.id in self._promoted_ids
             and _meets(booking, [time])
+            and not (self.version >= gates.BOOKING_PAUSES_WAIT and self._is_hindered(booking, time))
             for booking in (*self._live.values(), *self._promoted_elsewhere.values())
+        )
+
+    def _is_hindered(self, booking: Booking, time: Range) -> bool:
+        """Return whether a booking in the annex cannot be used during some of this time."""
+        ranges = self._hindered(booking.seat_id) if booking.space_id == ANNEX else []
+        return _meets(
+            booking,
+            [
+                (max(low, time[0]), min(high, time[1]))
+                for low, high in ranges
+                if low < time[1] and time[0] < high
+            ],
         )
 
     def _hindered(self, seat_id: str) -> list[Range]:
@@ -616,7 +657,7 @@ class Replay:
                 continue
             if not self._may_have(waiter.user_id, (start, end)) or not self._may_sit(waiter.user_id, seat_id):
                 continue
-            if self._has_promoted_seat(waiter.user_id, (start, end)):
+            if self._may_be_paused(waiter):
                 continue
             taken = [time for _, time in self._taken(seat_id)]
             if not any(low < end and start < high for low, high in (*self._hindered(seat_id), *taken)):
@@ -629,7 +670,7 @@ class Replay:
         self._nobody_waits_in_vain((state.index, 0))
 
 
-def _meets(booking: Booking, ranges: Iterable[Range]) -> bool:
+def _meets(booking: Booking | Alternative, ranges: Iterable[Range]) -> bool:
     return any(start < booking.end_cell and booking.start_cell < end for start, end in ranges)
 
 

@@ -73,6 +73,7 @@ from deskraft.statemachine.spaces.spaces.rules import (
 )
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue, SeatField
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.workloads.clients import FIRST_DAY
 
@@ -229,7 +230,8 @@ def clerk(name: str, state: State, regulars: tuple[str, ...], rng: random.Random
     if series is not None and roll < 0.5:
         return "rest", CancelSeries(series.id, "", name)
     if target.status == "requested" and roll < 0.75:
-        return "answer", AnswerRequest(target.id, approved=roll > 0.55)
+        shown = target.revision if state.version >= SINCE["AnswerRequest.revision"] else ""
+        return "answer", AnswerRequest(target.id, approved=roll > 0.55, revision=shown)
     if space_id == CORNER:
         return "check-in-for", CheckIn(target.id)
     if roll < 0.65:

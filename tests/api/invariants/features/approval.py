@@ -38,6 +38,11 @@ class Approval(Machine):
         elif change.cause.action == "end":
             self.lapses[new.id] = tuple(min(each, new.place.end) for each in self.lapses[new.id])
 
+    def lose_approved_place(self, booking):
+        super().lose_approved_place(booking)
+        first, last = self.lapses[booking.id]
+        self.lapses[booking.id] = first, max(last, booking.place.start)
+
     def _check_status(self, change):
         old, new, now = change.old, change.new, self.model.now
         minutes = manual.approval_minutes(self.model, change.wish)
@@ -63,7 +68,7 @@ class Approval(Machine):
             self.reach("change approved" if earlier else "request approved")
             is_approved = (new.status, new.place) == ("confirmed", old.place)
             self.require(is_approved, Invariant.MANUAL, "not-approved", change)
-        elif action in ("decline", "") and earlier:
+        elif action in ("decline", "revoke", "") and earlier:
             self.reach("change declined")
             stays = (new.status, new.place) == ("confirmed", earlier)
             self.require(stays, Invariant.UNCHANGED, "approved-time-lost", change)

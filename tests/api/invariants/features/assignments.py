@@ -79,6 +79,14 @@ class Assignments(Machine):
             for desk in self.fixed.values()
         )
 
+    def has_new_fixed_desk(self, wait):
+        return any(
+            desk.holder == wait.owner
+            and desk.since + 5 > wait.joined_at
+            and self._usable(desk, wait.place.time)
+            for desk in self.fixed.values()
+        )
+
     def refusals(self, wish):
         found, place = super().refusals(wish), wish.place
         for desk in self.fixed.values():

@@ -71,6 +71,10 @@ class CheckIn(Machine):
                 # A late promotion needs a check-in even if it is shorter than the grace period.
                 self.deadlines[new.id].append(Deadline(new.place.end - 1))
 
+    def lose_approved_place(self, booking):
+        super().lose_approved_place(booking)
+        self.deadlines.pop(booking.id, None)
+
     def note_split(self, earlier, booking):
         super().note_split(earlier, booking)
         if self.arrived.get(booking.id) == earlier.place.start:

@@ -207,6 +207,15 @@ class Passes(Machine):
         super().check_change(change)
         self.is_checking = False
 
+    def lose_approved_place(self, booking):
+        lost, owed = self.model.approved[booking.id].time, self.owed[booking.id]
+        forfeited = {step for step in self.forfeited.get(booking.id, set()) & owed if step[1] not in lost}
+        self.forfeited[booking.id] = forfeited
+        self.owed[booking.id] = _within(owed, booking.place.start, booking.place.end) | forfeited
+        for by_booking in self.fallback, self.disrupted:
+            by_booking.pop(booking.id, None)
+        super().lose_approved_place(booking)
+
     def _used(self, change, approved, lost):
         """Return the steps that remain charged after a booking is released, declined or cancelled.
 

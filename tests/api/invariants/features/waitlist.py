@@ -38,6 +38,8 @@ class Wait:
     # Seats for which staff declined this entry's promotion.
     declined: list[str] = field(default_factory=list)
     is_late: bool = False  # The entry has outlasted its start, and `place` has only the later slots.
+    joined_at: int = 0
+    placed_ids: set[str] = field(default_factory=set)  # The bookings made, moved or restored since joining.
 
     def takes(self, place):
         return (
@@ -58,7 +60,7 @@ class Waitlist(Machine):
         rooms = self.model.spaces[place.space].rooms
         answer = self.call(actor, "POST", "waitlist", self.body_of(place) | self.for_whom(actor, owner))
         if answer.ok:
-            self.waits.setdefault(answer.body["id"], Wait(owner, place, rooms))
+            self.waits.setdefault(answer.body["id"], Wait(owner, place, rooms, joined_at=self.model.now))
         elif answer.code == "too-many-waiting":
             entries = [wait for wait in self.waits.values() if wait.owner == owner]
             self.require(len(entries) >= MAX_ENTRIES, Invariant.WAITLIST, "join-too-many-waiting", place)
@@ -81,6 +83,9 @@ class Waitlist(Machine):
     def has_fixed_desk(self, _owner, _place):
         return False
 
+    def has_new_fixed_desk(self, _wait):
+        return False
+
     def stop_waiting(self, matches):
         self.waits = {name: wait for name, wait in self.waits.items() if not matches(wait)}
 
@@ -90,8 +95,18 @@ class Waitlist(Machine):
         ]
 
     def _is_seated(self, wait):
-        """Return whether the owner has a seat from the waitlist at that time or, for a late entry, any seat."""
+        """Return whether the owner has a seat at that time that may keep the entry from a promotion."""
         is_room = wait.place.seat in wait.rooms
+        if self.cluster.state.version >= gates.BOOKING_PAUSES_WAIT:
+            return (not is_room and self.has_new_fixed_desk(wait)) or any(
+                place.overlaps(wait.place)
+                and self.model.is_room(place) == is_room
+                and self.model.lost(place).isdisjoint(wait.place.time)
+                for each in self.model.current()
+                if each.owner == wait.owner
+                and (wait.is_late or each.id in self.promoted_ids | wait.placed_ids)
+                for place in self.model.held(each)
+            )
         return self.cluster.state.version >= gates.ONE_PROMOTION_AT_A_TIME and any(
             each.owner == wait.owner
             and each.place.overlaps(wait.place)
@@ -113,7 +128,7 @@ class Waitlist(Machine):
         old, new = change.old, change.new
         had = old and old.live and self.model.approved_place(old)
         return (
-            self.cluster.state.version >= gates.DESK_ENDS_WAITS_ELSEWHERE
+            gates.DESK_ENDS_WAITS_ELSEWHERE <= self.cluster.state.version < gates.BOOKING_PAUSES_WAIT
             and (new.owner, new.status, wait.place.seat) == (wait.owner, "confirmed", "")
             and new.place.space != wait.place.space
             and new.place.covers(wait.place)
@@ -154,6 +169,8 @@ class Waitlist(Machine):
             ):
                 self.model.unseen.add(new.id)
         for name, wait in list(self.waits.items()):
+            if change.places or (new.live and not change.old.live):
+                wait.placed_ids.add(new.id)
             if name == promoted and new.status == "requested" and not wait.place.seat:
                 wait.request_id = new.id
             elif wait.request_id == new.id and new.status != "requested":

@@ -1,6 +1,6 @@
 """Flags pending booking changes whose previously approved time is closed by a change of the space.
 
-The administrator's list of affected bookings shows each booking at its requested seat and time, so it omits these bookings.
+Before rules version 13, the administrator's list of affected bookings omitted these bookings.
 Their owners are notified if the booking reverts to the approved time.
 """
 

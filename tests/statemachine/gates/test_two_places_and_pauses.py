@@ -1,0 +1,69 @@
+"""Tests of the places of a pending change, and of paused waitlist entries, before and from rules version 13."""
+
+import pytest
+
+from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    PutSeat,
+    Review,
+    SeatDetails,
+    SpaceRules,
+    ZoneRules,
+)
+from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, token_of
+from tests.statemachine.support.offices import TEN, StaffedOffice
+from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_ok
+
+
+def with_pending_change(version):
+    """Return an office where Ann holds A1 and asks for A2."""
+    office = StaffedOffice(version=version)
+    office.booked()
+    office.put_seat("A2", zone="quiet")
+    assert office.set_rules(SpaceRules("hq", zones=(ZoneRules("quiet", (), approval_minutes=30),))).ok
+    assert office.move(TEN, 1, "A2").result.status == "requested"
+    return office
+
+
+def retire(office, seat_id, *, is_large):
+    details = SeatDetails("hq", seat_id, seat_id, retired=True)
+    touched = affected_by_seat(office.state, details, office.now_ms)
+    review = Review(len(touched), token_of(touched), office.now_ms) if is_large else None
+    consent = ChangeConsent(token_of(touched), "cancel", "Sold", review)
+    send_ok(office, PutSeat(office.state.spaces.by_id["hq"].revision, False, details, consent), "root")
+
+
+@pytest.mark.parametrize("is_large", [False, True])
+@pytest.mark.parametrize(
+    ("version", "retired", "status", "seat_id", "pending_changes"),
+    [
+        (12, ["A2"], "cancelled", "A2", 0),
+        (13, ["A2"], "confirmed", "A1", 0),
+        (12, ["A1"], "requested", "A2", 1),
+        (13, ["A1"], "requested", "A2", 0),
+        (13, ["A1", "A2"], "cancelled", "A2", 0),
+        (13, ["A2", "A1"], "cancelled", "A1", 0),
+    ],
+)
+def test_change_takes_only_the_touched_place_from_rules_version_13(
+    version, retired, status, seat_id, pending_changes, is_large
+):
+    office = with_pending_change(version)
+    for each in retired:
+        retire(office, each, is_large=is_large)
+    drain(office)
+    assert (office.get().status, office.get().seat_id) == (status, seat_id)
+    assert office.state.requests.pending_change_count == pending_changes
+    assert_valid_and_restorable(office)
+
+
+@pytest.mark.parametrize(("version", "status"), [(12, "promoted"), (13, "waiting")])
+def test_desk_booked_after_joining_pauses_the_entry_from_rules_version_13(version, status):
+    office = StaffedOffice(version=version)
+    send_ok(office, office.booking("taken", "A1", TEN), "bob")
+    office.wait("entry", office.booking("awaited", "A1", TEN))
+    send_ok(office, office.booking("other", "A2", TEN))
+    send_ok(office, CancelBooking("taken"), "bob")
+    assert office.state.waitlist.by_id["entry"].status == status
+    assert_valid_and_restorable(office)
