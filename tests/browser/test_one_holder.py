@@ -1,22 +1,8 @@
-"""Browser tests of a booking that holds two places, and of one that ends a wait in another space."""
+"""Browser tests of a booking that holds two places."""
 
 from tests.browser.assertions import expect
-from tests.browser.booking import bar
-from tests.browser.owners import MONDAY, booked, own_screen
+from tests.browser.owners import MONDAY, booked
 from tests.browser.support.front_desk import open_desk
-
-
-async def test_booking_says_that_it_has_ended_a_wait_in_another_space(node, open_page):
-    alice, admin = await node.user(), await node.admin()
-    time = {"space_id": "berlin", "starts_at": f"{MONDAY}T09:00:00+03:00"}
-    for seat_id in "D1", "D2":
-        assert (await node.post("/api/v1/bookings", time | {"seat_id": seat_id}, admin)).ok
-    assert (await node.post("/api/v1/waitlist", time, alice)).ok
-    page = await own_screen(node, open_page, "mine", device="phone")
-    await page.goto(str(node.client.make_url(f"/#/book?space=hq&date={MONDAY}")))
-    await bar(page).locator(".main").click()
-    await expect(bar(page)).to_have_attribute("data-mode", "done")
-    await expect(page.locator(".toast")).to_contain_text("This desk ends the wait for any desk in Berlin")
 
 
 async def test_front_desk_shows_a_pending_extension_beside_the_confirmed_time(node, open_page):

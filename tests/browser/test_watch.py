@@ -34,6 +34,11 @@ REFUSE_STREAM = """async (isRead) => {
     await fetch("/api/v1/spaces");
     await new Promise((resolve) => setTimeout(resolve, 2000));
 }"""
+TOAST_AFTER_REQUEST = """async (text) => {
+    await (await fetch("/api/v1/bookings/asked/move", { method: "POST" })).json();
+    await new Promise((resolve) => setTimeout(resolve));
+    document.querySelector("main").insertAdjacentHTML("beforeend", `<p class="toast ok">${text}</p>`);
+}"""
 # The watcher's own timer is older and no longer than this one, so it fires first.
 AFTER_THE_WATCHER = "() => new Promise((resolve) => setTimeout(resolve, 50))"
 
@@ -47,8 +52,9 @@ AFTER_THE_WATCHER = "() => new Promise((resolve) => setTimeout(resolve, 50))"
         (SUBMIT_ADDS_FIELD, "100px", "-258px", 'the field "code" outside the window'),
         (SUBMIT_WRITES, ["refused", "stored"], ["stored", "refused"], "half saved"),
         (REFUSE_STREAM, True, False, "no read follows a refused stream"),
+        (TOAST_AFTER_REQUEST, "Ждёт подтверждения: B1", "Перенесено: B1", "omits the approval"),
     ],
-    ids=["width", "path", "english", "field", "save", "stream"],
+    ids=["width", "path", "english", "field", "save", "stream", "approval"],
 )
 async def test_watcher_reports_only_the_planted_fault(node, open_page, script, harmless, planted, report):
     url = str(node.client.make_url("/#/mine"))
@@ -56,6 +62,7 @@ async def test_watcher_reports_only_the_planted_fault(node, open_page, script, h
     await page.get_by_role("heading", level=1).wait_for()
     await page.route(re.compile(r"[/=](stored|open)$"), lambda route: route.fulfill(json={}))
     await page.route(re.compile(r"[/=]refused$"), lambda route: route.fulfill(status=403, json={}))
+    await page.route("**/asked/move", lambda route: route.fulfill(json={"status": "requested"}))
     reports = []
     page.on("console", lambda message: message.text.startswith("watch:") and reports.append(message.text))
     await page.evaluate(script, harmless)

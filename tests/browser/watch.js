@@ -6,6 +6,7 @@
 // - A submit adds a required field outside the window.
 // - A submit stores one write, and a later one is refused.
 // - The event stream is refused, and no read follows.
+// - A toast reports a booking without saying that it awaits approval.
 (() => {
   const QUIET_MS = 50; // The page is judged when it has not changed for this long.
   const FIELD_PATH = /(?:^|[.] )[a-z_]+(?:\/\w+)*: \S|\b[a-z_]+\/\d+(?:\/\w+)*: /;
@@ -28,6 +29,7 @@
   window.fetch = async (...request) => {
     const [url, { method = "GET" } = {}] = request;
     const observers = [observeSave(method, String(url)), observeStream(method, String(url))];
+    observers.push(observeRequest(method, String(url)));
     const response = await send(...request);
     for (const observe of observers) observe?.(response);
     if (response.headers.get("Content-Type")?.startsWith("application/problem+json"))
@@ -109,7 +111,30 @@
     };
   }
 
+  const APPROVAL = { en: /approv/i, ru: /подтвержд|подтверди/i };
+  let toastsBeforeRequest = null; // Set from a response with a request until the user does anything else.
+  for (const type of ["pointerdown", "keydown", "hashchange"])
+    addEventListener(type, () => (toastsBeforeRequest = null), true);
+
+  function observeRequest(method, url) {
+    if (method !== "POST" || !/\/bookings(\/[^/]+\/(move|restore))?$/.test(url)) return null;
+    return async (response) => {
+      const toasts = new Set(document.querySelectorAll(".toast"));
+      const { status } = await response.clone().json().catch(() => ({}));
+      toastsBeforeRequest = status === "requested" ? toasts : null;
+    };
+  }
+
+  function checkApproval() {
+    const isNew = (toast) => toastsBeforeRequest && !toastsBeforeRequest.has(toast);
+    const text = [...document.querySelectorAll(".toast.ok")].find(isNew)?.textContent;
+    if (!text) return;
+    toastsBeforeRequest = null;
+    if (APPROVAL[document.documentElement.lang]?.test(text) === false) report(`a toast omits the approval: ${text}`);
+  }
+
   function look() {
+    checkApproval();
     checkWidth();
     checkRefusals();
     checkNewField();

@@ -36,8 +36,19 @@ const TYPES = [
   "deskraft.user.choices-changed", // Sent when the inbox is marked as read in another browser.
 ];
 const BY_ONESELF = ["waitlist.joined", "waitlist.left"];
-const WITH_REASON = ["booking.cancelled", "booking.declined", "booking.affected", "assignment.affected"];
-const MOVES = { "time-zone": "booking.clocks-changed", ended: "booking.ended" }; // By the cause of the move.
+const WITH_REASON = [
+  "booking.change-declined",
+  "booking.cancelled",
+  "booking.declined",
+  "booking.affected",
+  "assignment.affected",
+];
+// By the cause of the move.
+const MOVES = {
+  "time-zone": "booking.clocks-changed",
+  ended: "booking.ended",
+  declined: "booking.change-declined",
+};
 const MAX_ITEMS = 50;
 const DEBOUNCE_MS = 150;
 
@@ -136,8 +147,12 @@ function textOf({ type, data, title, name, others }) {
   if (type === "user.emails-paused") return `${translate(`messages.pausedBy.${data.cause}`)} ${what}`;
   if ("waiting" in data || !data.space_id) return what;
   const hasReason = WITH_REASON.includes(type) && data.reason;
+  const place = data.assignment_id ? fixedDeskName(data) : placeName(data);
+  const named = title ? `${title}, ${place}` : place;
   return [
-    `${what}: ${title ? `${title}, ` : ""}${data.assignment_id ? fixedDeskName(data) : placeName(data)}.`,
+    type === "booking.change-declined"
+      ? `${what}. ${translate("bell.stillBooked", { what: named })}`
+      : `${what}: ${named}.`,
     others && translate("bell.others", { count: others }),
     hasReason && translate("history.because", { reason: data.reason }),
   ]
@@ -155,7 +170,10 @@ function itemsOf(events) {
       const type = event.type
         .replace("deskraft.", "")
         .replace("meeting.notified", `meeting.${event.data.notice}`)
-        .replace("booking.moved", MOVES[event.data.cause] ?? "$&");
+        .replace(
+          "booking.moved",
+          MOVES[event.data.cause] ?? (event.data.status === "requested" ? "booking.requested" : "$&"),
+        );
       const isOwn = event.data.by_user_id === inbox.userId || BY_ONESELF.includes(type);
       return { ...event, type, isOwn, index: Number(event.id.split(".")[0]) };
     })

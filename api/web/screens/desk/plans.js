@@ -15,6 +15,7 @@ import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
+import { otherSeatNote } from "../mine/labels.js";
 import { extendSeries, sendSeries } from "../mine/series.js";
 import { personPicker } from "./person_picker.js";
 import { placeFields } from "./place_fields.js";
@@ -132,7 +133,12 @@ function entryRow(plans, entry) {
     action(plans, "change", () => join(plans, entry)),
     action(plans, "remove", remove, "danger"),
   ];
-  return row(entry, detail, { waiting: entry.id }, ...actions);
+  return row(
+    entry,
+    [detail, otherSeatNote(entry)].filter(Boolean).join(" · "),
+    { waiting: entry.id },
+    ...actions,
+  );
 }
 
 const leave = (entry) => api.post(waitlistPath(entry.id, "leave"), {});

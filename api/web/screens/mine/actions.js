@@ -15,7 +15,8 @@ import { roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopesOf } from "../rooms/scope.js";
 import { cancellationText } from "../rooms/unmailed.js";
 import { seriesKey } from "./data.js";
-import { briefName, placeName, slotsOf } from "./labels.js";
+import { briefName, otherSeatNote, placedText, placeName, slotsOf } from "./labels.js";
+import { offerToLeave } from "./waits.js";
 
 /** Run a button's action, then reload the list even if the request was rejected. */
 export const act = (view, work) => work().finally(view.reload);
@@ -43,7 +44,7 @@ export function takeAnother(view, booking) {
     }
     const seat = { seat_id: items[0].seat_id };
     const body = await sendBooking(bookingPath(booking.id, "move"), seat, { ...booking, ...seat });
-    toast(translate("mine.moved", { what: placeName(body) }));
+    toast(placedText(body, "mine.moved"));
   });
 }
 
@@ -109,8 +110,10 @@ export async function cancelBooking(view, booking) {
     );
   } else if (!(await confirmCancel(booking))) return;
   if (scope === "one") await cancelOne(view, booking);
-  else if (scope && (await confirmExpired(datesInScope(view, booking, scope))))
+  else if (scope && (await confirmExpired(datesInScope(view, booking, scope)))) {
+    await offerToLeave(datesInScope(view, booking, scope), view.data.waiting);
     await cancelRest(view, series, scopeBody(series?.earlier ? scope : "rest", booking));
+  }
 }
 
 /**
@@ -123,8 +126,12 @@ const promptForScope = (title, text, scopes) =>
     ...scopes.toReversed().map((scope) => [...scope, "danger"]),
   ]);
 
-/** Cancel one booking. If the cluster does not answer, the error names the booking, because the user may have moved on. */
-export async function sendCancel(booking) {
+/**
+ * Cancel one booking. `entries` are its owner's waitlist entries, if the screen has them all. If the cluster does not
+ * answer, the error names the booking, because the user may have moved on.
+ */
+export async function sendCancel(booking, entries = /** @type {any} */ (undefined)) {
+  await offerToLeave([booking], entries);
   try {
     return await api.post(bookingPath(booking.id, "cancel"), {});
   } catch (problem) {
@@ -137,7 +144,7 @@ function cancelOne(view, booking) {
   return act(view, async () => {
     const refund = await confirmRefund(booking);
     if (refund === null) return;
-    const body = await sendCancel(booking);
+    const body = await sendCancel(booking, view.data.waiting);
     toast(`${translate("mine.cancelled", { what: briefName(body) })} ${refund}`.trim(), {
       actions: booking.seat_unavailable ? [] : [undoOf(body, view.reload)],
     });
@@ -158,8 +165,7 @@ export function undoOf(
   const what = placeName(booking);
   const act = async () => {
     try {
-      await send();
-      toast(translate(told, { what }));
+      toast(placedText(await send(), told, what));
     } catch (problem) {
       if (problem instanceof Dismissed) return;
       const text =
@@ -212,6 +218,12 @@ export async function undoSeries(...ids) {
   const cancelled = answers.flatMap((answer) => answer.cancelled);
   reportCancelled({ cancelled, kept: answers.flatMap((answer) => answer.kept) });
   return cancelled;
+}
+
+/** Report a new waitlist entry by `text`, with an Undo, and warn if its user has another seat for that time. */
+export function toastJoined(entry, text) {
+  const note = otherSeatNote(entry);
+  toast(`${text} ${note}`.trim(), { kind: note ? "warn" : "ok", undo: () => leaveWaitlist(entry) });
 }
 
 /** Leave a waitlist. If the entry has become a booking meanwhile, the booking stays, and the toast says so. */

@@ -63,6 +63,24 @@ export function placeName(
   return `${seatId ? seatName(spaceId, seatId) : label || translate("mine.anySeat")}, ${dayName(begin, dayStyle)}, ${spanName(begin, end, zone)}`;
 }
 
+/** Report a booking that was just made, moved or restored by the text `key`, unless it awaits approval. */
+export const placedText = (booking, key, what = placeName(booking)) =>
+  translate(booking.status === "requested" ? "book.asked" : key, { what });
+
+/** Name the other place of a pending change, beside the seat and time `shown`. */
+export function changeText(request, shown) {
+  const isRequested = ["seat_id", "starts_at", "ends_at"].every((key) => shown[key] === request[key]);
+  return isRequested
+    ? translate("mine.changeOf", { what: briefName(request.approved_place) })
+    : translate("mine.changeAsked", { what: briefName(request) });
+}
+
+/** Say how the user's other seat affects a waitlist entry, or return "" if there is none. */
+export function otherSeatNote({ paused, second_seat: isSecond }) {
+  if (paused) return translate("mine.pausedHint");
+  return isSecond ? translate("mine.secondSeat") : "";
+}
+
 /** Say that a kept booking lies in closed time, with the hours and the reason of its day. */
 export function closedTimeText({ space_id: spaceId, starts_at: from }) {
   const [space, date] = [spaceOf(spaceId), dateOf(from)];

@@ -35,7 +35,7 @@ import { isWithin, unpayableSeats } from "../passes/unpayable.js";
 import { roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopeField } from "../rooms/scope.js";
 import { undoOf } from "./actions.js";
-import { briefName, placeName, slotsOf } from "./labels.js";
+import { briefName, placedText, placeName, slotsOf } from "./labels.js";
 import { sendSeries } from "./series.js";
 import { mayMove, mayMoveBack, policyAt } from "./terms.js";
 
@@ -275,7 +275,7 @@ async function move(form) {
           await moveSeries(form, body, "rest");
         },
       });
-    toast(translate("mine.moved", { what: briefName(body) }), { actions });
+    toast(placedText(body, "mine.moved", briefName(body)), { actions });
     done();
     return true;
   } catch (problem) {

@@ -15,7 +15,7 @@ import { api } from "../../lib/requests.js";
 import { Dismissed, hasLapsed, onReturn, onUser, UNANSWERED, user } from "../../lib/session.js";
 import { busy } from "../../lib/ui.js";
 import { activePlace } from "../../lib/unconfirmed.js";
-import { clearFailures, showLeftWaitlists, showOutcome, showPending, waitText } from "./notices.js";
+import { clearFailures, showOutcome, showPending, waitText } from "./notices.js";
 import { readOutcome } from "./standing.js";
 
 const SENDING_MS = 120_000;
@@ -162,7 +162,6 @@ class Delivery {
       showOutcome(this.request, outcome);
       readAgain();
     }
-    showLeftWaitlists(outcome.answer);
   }
 }
 

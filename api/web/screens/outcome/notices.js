@@ -1,10 +1,10 @@
 // The toasts about a request whose sender has closed or cannot say it: that the request is pending, and how it ended.
 
 import { translate } from "../../lib/i18n.js";
-import { isLive, spaceName } from "../../lib/spaces.js";
+import { isLive } from "../../lib/spaces.js";
 import { dayName } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
-import { placeName } from "../mine/labels.js";
+import { placedText, placeName } from "../mine/labels.js";
 
 /** @import { Outcome, Request } from "./index.js" */
 
@@ -80,17 +80,7 @@ function reportOf(request, { answer, problem, bookings = answer && [answer] }) {
     return { text: translate("outcome.ended", { what: nameOf(request, bookings[0]), status }), kind: "ok" };
   }
   const more = later.length ? ` ${translate("admin.andMore", { count: later.length })}` : "";
-  const key = first.status === "requested" ? "book.asked" : keys.done;
-  return { text: translate(key, { what: nameOf(request, first) + more }), kind: "ok" };
-}
-
-/** Name the spaces in which the bookings of an answer have ended a wait for any desk. */
-export function showLeftWaitlists(answer) {
-  const bookings = answer?.items?.map((item) => item.booking ?? item) ?? [answer];
-  for (const spaceId of new Set(bookings.flatMap((booking) => booking?.left_waitlists ?? []))) {
-    const text = translate("book.wait-ended", { space: spaceName(spaceId) });
-    toast(text, { kind: "warn", isPostscript: true });
-  }
+  return { text: placedText(first, keys.done, nameOf(request, first) + more), kind: "ok" };
 }
 
 /** Return the text and kind of a toast that says how many dates were "booked" or "moved", and names those that were not. */

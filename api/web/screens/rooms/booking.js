@@ -15,7 +15,7 @@ import { obstacleText } from "../book/sentences.js";
 import { summaryLines } from "../book/summary.js";
 import { confirmIfFinal } from "../book/terms.js";
 import { personPicker } from "../desk/person_picker.js";
-import { placeName } from "../mine/labels.js";
+import { placedText } from "../mine/labels.js";
 import { sendSeries } from "../mine/series.js";
 import { sendBooking } from "../outcome/index.js";
 import { costLine } from "../passes/cost.js";
@@ -115,7 +115,7 @@ export async function bookRoom(day, row, first, last) {
   const result = await closed;
   if (result?.items) warnOfUnmailed(result.items.flatMap(({ booking }) => booking?.attendees ?? []));
   else if (result) {
-    toast(translate(result.status === "requested" ? "book.asked" : "book.done", { what: placeName(result) }));
+    toast(placedText(result, "book.done"));
     warnOfUnmailed(result.attendees);
   }
 }

@@ -14,7 +14,7 @@ import { featuresOf } from "../book/labels.js";
 import { wish } from "../book/requests.js";
 import { otherHoursText, reasonOf, summaryOf } from "../book/sentences.js";
 import { TimeChoice } from "../book/time_choice.js";
-import { leaveWaitlist } from "../mine/actions.js";
+import { toastJoined } from "../mine/actions.js";
 import { waitlistCostText } from "../passes/cost.js";
 import { roomOf } from "./attendees.js";
 
@@ -227,8 +227,5 @@ async function waitFor(place) {
   const entry = await api.post("/api/v1/waitlist", wish(place, actingFor()));
   const what = summaryOf(place);
   if (entry.status === "promoted") toast(translate("book.promoted", { what }));
-  else
-    toast(translate("book.in-line", { what, ahead: entry.position - 1 }), {
-      undo: () => leaveWaitlist(entry),
-    });
+  else toastJoined(entry, translate("book.in-line", { what, ahead: entry.position - 1 }));
 }

@@ -26,8 +26,8 @@ import {
 import { toast } from "../../lib/ui.js";
 import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
-import { sendCancel } from "../mine/actions.js";
-import { lastDayText, placeName } from "../mine/labels.js";
+import { sendCancel, toastJoined } from "../mine/actions.js";
+import { lastDayText, placedText, placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
 import { sendBooking } from "../outcome/index.js";
 import { confirmRefund } from "../passes/refund.js";
@@ -301,8 +301,7 @@ export class Week {
       try {
         const booking = await sendBooking("/api/v1/bookings", body, place);
         this.fresh.add(booking.id);
-        const key = booking.status === "requested" ? "book.asked" : "book.done";
-        this.status.textContent = translate(key, { what: placeName(booking) });
+        this.status.textContent = placedText(booking, "book.done");
       } catch (problem) {
         if (problem.code !== "seat-taken") throw problem;
         toast(translate("book.taken", { seat: offer.seat_label }), { kind: "bad" });
@@ -321,6 +320,9 @@ export class Week {
   /** Join the waitlist for any desk on a day when the office is full. */
   wait({ time }) {
     const body = wish({ ...time, space_id: this.spaceId }, this.whom);
-    return this.change(() => api.post("/api/v1/waitlist", body));
+    return this.change(async () => {
+      const entry = await api.post("/api/v1/waitlist", body);
+      if (entry.second_seat) toastJoined(entry, translate("book.waits-for", { what: placeName(entry) }));
+    });
   }
 }
