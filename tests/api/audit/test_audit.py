@@ -16,7 +16,7 @@ from tests.api.audit.runs import play
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
 
-SEEDS = (1, 7, 8, 11)  # Together they reach SITUATIONS.
+SEEDS = (1, 6, 7, 8, 11)  # Together they reach SITUATIONS.
 NIGHTLY_SEEDS = 200
 SITUATIONS = (
     *("used time is charged", "used time lies in a flat rate", "not covered"),
