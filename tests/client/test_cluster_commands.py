@@ -1,6 +1,8 @@
 """Tests of the `deskraft cluster` commands that change the cluster: requests, output, waiting and exit codes."""
 
 import json
+import re
+import tomllib
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -11,6 +13,8 @@ from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.cluster import indexing
 from deskraft.client.cli.commands.cluster import members as operating
 from deskraft.console import main
+from deskraft.statemachine.versions import VERSION, VERSIONS
+from scripts.tools.cluster.cluster import ROOT
 from tests.client.fake import FakeNode, cluster, free_url, ok, problem, voting_cluster
 from tests.client.support.shell import Shell
 
@@ -396,3 +400,18 @@ def test_upgrade_command_lists_nodes_on_old_release_and_can_put_upgrade_on_hold(
     node.on("POST /api/v1/cluster/upgrade", ok({"version": 1, "held": True}))
     assert deskraft("cluster", "upgrade", "--hold").stdout == "Version 1 is held.\n"
     assert node.asked("POST /api/v1/cluster/upgrade")[0].body == {"held": True}
+
+
+def test_manual_shows_the_output_of_an_upgrade_to_this_release(deskraft: Shell, node: FakeNode) -> None:
+    """The cluster of the manual's other samples is new, so it cannot be held at the previous version."""
+    held = cluster("n1", [node.url.removeprefix("http://"), "h:2", "h:3"], version=VERSION - 1)
+    release = re.sub(
+        r"\.dev\d+", "", tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
+    )
+    for member in held["members"]:
+        member |= {"program": release, "versions": [VERSIONS[0], VERSION], "reachable": True}
+    node.on("GET /api/v1/cluster", ok(held | {"upgrades_held": True}))
+    node.on("POST /api/v1/cluster/upgrade", ok({"version": VERSION - 1, "held": False}))
+    page = (ROOT / "docs/operating/upgrade.md").read_text(encoding="utf-8")
+    shown = re.findall(r"```text\n(.*?)```", page, re.DOTALL)
+    assert shown == [deskraft("cluster", "upgrade", word).stdout for word in ("status", "--release")]
