@@ -46,6 +46,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-node@v6
+        with:
+          node-version-file: package.json
       - run: ./scripts/release --audit
       - run: npm audit
         if: ${{ !cancelled() }}

@@ -98,17 +98,20 @@ def test_package_keeps_only_the_interpreter_among_its_scripts(tmp_path):
 @pytest.mark.parametrize(
     ("action", "python", "is_refused"),
     [
-        ("install", sys.executable, False),
+        ("install", "/opt/python3.15/bin/python3.15", False),
+        ("upgrade", "/home/ops/python/bin/python3.15", True),
+        ("install", "/root/python", True),
+        ("install", "/tmp/python", True),
         ("install", "/missing/python", True),
         ("upgrade", "/missing/python", True),
         ("abort-upgrade", "/missing/python", False),
     ],
-    ids=["present", "missing", "missing-at-upgrade", "rollback"],
+    ids=["present", "home", "home-of-root", "temporary", "missing", "missing-at-upgrade", "rollback"],
 )
 def test_package_refuses_a_host_without_its_python(action, python, is_refused):
     script = (DEPLOY / "debian/preinst").read_text().replace("@PYTHON@", python)
-    as_this_user = 'setpriv() { shift 3; "$@"; }\n'
+    only_missing_fails = 'setpriv() { [ "$5" != /missing/python ]; }\n'
     ended = subprocess.run(
-        ["sh", "-c", as_this_user + script, "preinst", action], capture_output=True, text=True
+        ["sh", "-c", only_missing_fails + script, "preinst", action], capture_output=True, text=True
     )
     assert (ended.returncode == 1, f"needs {python}" in ended.stderr) == (is_refused, is_refused)

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from deskraft.client.errors import DeskraftError
 from scripts.tools.measuring import measuring
-from scripts.tools.operator_drill import containers, page_checks, whole_life
+from scripts.tools.operator_drill import containers, page_checks, python_install, whole_life
 from scripts.tools.operator_drill.hosts import BUILD, LOG, DrillError, Hosts, make_server, run
 from scripts.tools.operator_drill.page_checks import RELEASE, SITUATIONS
 from scripts.tools.operator_drill.runbook_runner import Stage
@@ -40,7 +40,9 @@ def check_machine() -> str:
     if os.geteuid() or platform.freedesktop_os_release()["ID"] != "debian":
         return "it needs root on Debian: use a virtual machine"
     if sys.base_prefix == "/usr":
-        return "it copies its Python into the hosts: make .venv with a Python that has a folder of its own"
+        return "it copies its Python into the image: make .venv with a Python that has a folder of its own"
+    if not shutil.which("micromamba"):
+        return "install micromamba first: see docs/operating/runbook/python.md"
     missing = [package for name, package in PROGRAMS.items() if not shutil.which(name)]
     return f"install its tools first: apt-get install {' '.join(missing)}" if missing else ""
 
@@ -50,11 +52,12 @@ def _build(parts: list[str], reuse: bool) -> None:
     LOG.write_text("")
     print("making the root file systems (once)", flush=True)
     make_server(platform.freedesktop_os_release()["VERSION_CODENAME"])
+    python_install.install()
     if parts != ["containers"] and not (reuse and (RELEASE / "CHECKSUMS.minisig").exists()):
         print("building the Debian package", flush=True)
         run("rm", "-rf", RELEASE)
         RELEASE.mkdir()
-        artifacts.packages(RELEASE, fast=True)
+        python_install.build_packages(RELEASE)
         with tempfile.TemporaryDirectory() as folder:
             key = Path(folder) / "key"
             run("minisign", "-G", "-W", "-s", key, "-p", RELEASE / "minisign.pub")

@@ -20,7 +20,6 @@ from scripts.tools.operator_drill.hosts import (
     BUILD,
     LOG,
     WAIT_SECONDS,
-    add_python,
     bootstrap,
     expect,
     run,
@@ -49,7 +48,8 @@ def build() -> None:
     base = buildah("from", "scratch").strip()
     buildah("add", base, BUILD / suite, "/")
     mounted = Path(buildah("mount", base).strip())
-    add_python(mounted)
+    prefix = Path(sys.base_prefix).resolve()
+    run("cp", "-a", "--parents", prefix, mounted)
     run("ln", "-sfn", Path(sys.executable).resolve(), mounted / "usr/bin/python3")
     buildah("commit", "--rm", base, "localhost/base")
     trust = []

@@ -6,7 +6,6 @@ drill's loopback interface, and their disks are small tmpfs mounts.
 
 import secrets
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -16,10 +15,10 @@ from scripts.tools.cluster.cluster import ROOT
 BUILD = ROOT / "build" / "operator-drill"
 SERVER = BUILD / "server"
 _DRAFT = BUILD / "draft"
-_APART = ("unshare", "--mount", "--pid", "--fork")
+APART = ("unshare", "--mount", "--pid", "--fork")
 LOG = BUILD / "drill.log"
 PACKAGES = (
-    "systemd systemd-sysv dbus openssh-server python3 python3-apt ca-certificates procps "
+    "systemd systemd-sysv dbus openssh-server python3 python3-apt ca-certificates tzdata procps "
     "curl jq minisign nftables libfaketime strace prometheus ansible-core"
 )
 WORKSTATION = 100
@@ -31,7 +30,7 @@ CLEAN = (
     "-i",
     "HOME=/root",
     "LANG=C.UTF-8",
-    "PATH=/usr/sbin:/usr/bin",
+    "PATH=/usr/local/bin:/usr/sbin:/usr/bin",
     "DEBIAN_FRONTEND=noninteractive",
 )
 
@@ -86,7 +85,7 @@ def bootstrap(suite: str, root: Path) -> None:
     if root.exists():
         return
     run("rm", "-rf", _DRAFT)
-    run(*_APART, "debootstrap", "--variant=minbase", suite, _DRAFT)
+    run(*APART, "debootstrap", "--variant=minbase", suite, _DRAFT)
     (_DRAFT / "etc/dpkg/dpkg.cfg.d/drill").write_text("force-unsafe-io\n")
     run(
         "chroot",
@@ -96,14 +95,6 @@ def bootstrap(suite: str, root: Path) -> None:
         "apt-get clean; rm -r /usr/share/doc/* /usr/share/locale/* /var/lib/apt/lists/*",
     )
     _DRAFT.rename(root)
-
-
-def add_python(root: Path) -> None:
-    """Copy this machine's Python into a root file system, at the same path."""
-    prefix = Path(sys.base_prefix).resolve()
-    target = root / prefix.relative_to("/")
-    target.mkdir(parents=True, exist_ok=True)
-    run("cp", "-a", "--no-target-directory", prefix, target)
 
 
 def make_server(suite: str) -> None:
@@ -124,8 +115,7 @@ def make_server(suite: str) -> None:
             echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > /root/.ssh/known_hosts
             echo KexAlgorithms curve25519-sha256 > /root/.ssh/config
         """
-        run(*_APART, "chroot", _DRAFT, *CLEAN, "sh", "-ec", script)
-        add_python(_DRAFT)
+        run(*APART, "chroot", _DRAFT, *CLEAN, "sh", "-ec", script)
         _DRAFT.rename(SERVER)
 
 

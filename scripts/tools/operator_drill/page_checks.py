@@ -7,6 +7,7 @@ from contextlib import suppress
 
 from deskraft.client.errors import DeskraftError, Refused
 from scripts.tools.operator_drill.hosts import BUILD, STRANGER, WORKSTATION, expect, wait
+from scripts.tools.operator_drill.python_install import NEWEST, PYTHON
 from scripts.tools.operator_drill.runbook_runner import PASSWORD, Stage, blocks_of, query, stop_line_of
 
 RELEASE = BUILD / "release"
@@ -218,6 +219,17 @@ def _upgrade(stage: Stage) -> None:
     expect(not stage.invocations() & before, "a node has not restarted")
 
 
+def _python(stage: Stage) -> None:
+    stage.hosts.shell(2, "systemctl stop deskraft@n2")
+    expect("n2 is not ready" in stage.repeat(), "the update restarts a node while another is down")
+    stage.type("on n2 'systemctl start deskraft@n2'; each wait_ready")
+    stage.play()
+    for number in THREE:
+        # This is the program that the node's process runs, even if its file has been replaced.
+        running = f"/proc/$(systemctl show --value --property MainPID deskraft@n{number})/exe"
+        stage.hosts.shell(number, f"cmp {running} {PYTHON}; {PYTHON} --version | cmp - {NEWEST}")
+
+
 def _skip_entry(stage: Stage) -> None:
     rules = "rules=$(find /opt/deskraft -path '*/statemachine/booking/bookings/cancellation.py' -type f)"
     defect = r"\ndef cancel_and_free(*_):\n    raise KeyError(0)\n"
@@ -396,6 +408,7 @@ SITUATIONS: dict[str, Callable[[Stage], None]] = {
     "certificate": _certificate,
     "slow-member": _slow_member,
     "rolling-upgrade": _upgrade,
+    "python": _python,
     "skip-entry": _skip_entry,
     "replace": _replace,
     "grow": _after_new_hosts((4, 5), (1, 2, 3, 4, 5)),

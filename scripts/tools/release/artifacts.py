@@ -77,12 +77,12 @@ def audit(requirements: Path, report: Path) -> None:
         )
 
 
-def packages(folder: Path, *, fast: bool = False) -> None:
+def packages(folder: Path, *, fast: bool = False, python: Path = Path(sys.executable)) -> None:
     """Build the wheel and the Debian package from the working tree into `folder`."""
     with tempfile.TemporaryDirectory(prefix="deskraft-wheel-") as temporary:
         built = wheel.build(Path(temporary))
         shutil.copy(built, folder)
-        debian.build(built, folder, fast=fast)
+        debian.build(built, folder, python, fast=fast)
 
 
 def sign(folder: Path, key: Path) -> None:

@@ -29,9 +29,12 @@ def run(*words: str | Path) -> str:
     ).stdout.strip()
 
 
-def build(wheel: Path, folder: Path, *, fast: bool = False) -> Path:
-    """Build the package in `folder` and return its path. `fast` uses minimal compression. Raise CalledProcessError on failure."""
-    python = Path(sys.executable).resolve()
+def build(wheel: Path, folder: Path, python: Path, *, fast: bool = False) -> Path:
+    """Build the package for this Python in `folder`, and return its path. Raise CalledProcessError on failure.
+
+    `fast` uses minimal compression.
+    """
+    python = python.resolve()
     version, architecture = wheel.name.split("-")[1], run("dpkg", "--print-architecture")
     version = version.replace(".dev", "~dev")  # dpkg sorts a version with a tilde before the final release.
     package = folder / f"deskraft_{version}_{architecture}.deb"

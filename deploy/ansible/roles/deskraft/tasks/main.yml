@@ -32,7 +32,15 @@
   ansible.builtin.copy: {src: "{{ deskraft_package }}", dest: /var/cache/deskraft.deb, mode: "0644"}
 
 - name: Install the package
-  ansible.builtin.apt: {deb: /var/cache/deskraft.deb}
+  block:
+    - name: Install it with apt
+      ansible.builtin.apt: {deb: /var/cache/deskraft.deb}
+  rescue:
+    - name: Stop without the package
+      ansible.builtin.fail:
+        msg: >-
+          The package was not installed; the error above says why. This role does not install the Python that it
+          needs: see docs/operating/runbook/python.md.
 
 - name: Make the folders for the files that cluster.yml names
   ansible.builtin.file: {path: "/etc/deskraft/{{ item }}", state: directory, owner: deskraft, group: deskraft, mode: "0700"}
