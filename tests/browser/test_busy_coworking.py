@@ -86,8 +86,22 @@ async def test_addition_to_all_dates_keeps_each_dates_guests(coworking):
     await row_action(row, "extendSeries")
     await submit_dialog(page)
     await expect(page.locator("[data-invited]")).to_have_text(
-        "The new dates invite: Rita, Victor, Anna Li, Boris Wu"
+        "The new dates invite: Rita, Anna Li, Boris Wu"
     )
+
+
+async def test_change_of_the_only_coming_date_can_continue_in_an_extension(coworking):
+    (booking_id,) = await weekly(coworking, "R2", 1, attendees=[RITA])
+    page = await coworking.screen("carl", "mine")
+    row = page.locator(f"[data-booking='{booking_id}']")
+    await row_action(row, "attendees")
+    await dialog(page).get_by_label("Title").fill("Plans")
+    await dialog(page).locator("[name=scope]").select_option(label="This one and new dates")
+    await submit_dialog(page)
+    await expect_no_dialog(page)
+    await row_action(row, "extendSeries")
+    await submit_dialog(page)
+    await expect(page.locator("[data-subject]")).to_have_text("Title of the new dates: Plans")
 
 
 async def test_room_taken_while_typing_is_replaced_and_both_results_are_shown(node, open_page):

@@ -69,7 +69,11 @@ function offeredActions(view, booking) {
   const leavesInstead = mayLeave && isHere && !booking.seat_unavailable;
   const coming = view.data ? comingDates(view, booking) : [];
 
-  const edit = (series) => act(view, () => editMeeting(booking, series));
+  const edit = (series) => {
+    // On a series' only coming date, the scope decides whether an extension continues the change.
+    const id = view.data.series.get(booking.id)?.record.id;
+    return act(view, () => editMeeting(booking, series ?? (id && { id, earlier: 0, later: 0 })));
+  };
   const move = (series) => openMove(booking, view.reload, series);
   const addDates = () => act(view, () => extendSeries(view.data.series.get(booking.id).record, coming));
   const cancel = () => cancelBooking(view, booking);

@@ -8,11 +8,14 @@ import { translate } from "../../lib/i18n.js";
  * Return the distinct scopes, as [scope, text], for a booking with `earlier` and `later` other upcoming dates in its series.
  * A series of desks can only be changed from a date onwards.
  */
-export const scopesOf = ({ earlier, later, isDesk = false }) => [
-  ["one", translate("mine.onlyThis")],
-  ...(isDesk || (earlier && later) ? [["rest", translate("mine.thisAndLater", { count: later + 1 })]] : []),
-  ...(isDesk ? [] : [["all", translate("rooms.allDates", { count: earlier + later + 1 })]]),
-];
+export function scopesOf({ earlier, later, isDesk = false }) {
+  const count = earlier + later + 1;
+  return [
+    ["one", translate("mine.onlyThis")],
+    ...(isDesk || (earlier && later) ? [["rest", translate("mine.thisAndLater", { count: later + 1 })]] : []),
+    ...(isDesk ? [] : [["all", translate(count > 1 ? "rooms.allDates" : "rooms.thisAndNew", { count })]]),
+  ];
+}
 
 /**
  * Build the dropdown that selects which dates of a series to change. It starts on the date that the user has
