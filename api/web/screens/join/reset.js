@@ -33,14 +33,13 @@ function resetRequestCard() {
   return made;
 }
 
-/** Build the form that requests a reset email, or say that there is none. An operator can give out a code too. */
+/** Build the forms that request a reset email and take its code, or an explanation if there is no such email. */
 async function offerLink() {
   const options = await authOptions();
   const instead = options.passwords ? "reset.noMail" : "reset.noPasswords";
-  const request = options.password_by_mail
-    ? resetRequestCard()
+  return options.password_by_mail
+    ? [resetRequestCard(), codeCard("reset", "code")]
     : card("reset", translate("app.forgot"), el("p", { text: translate(instead) }));
-  return [request, options.passwords && codeCard("reset", "code")];
 }
 
 /** Build the notice about a link that is no longer valid, and the way to get another. */
