@@ -3,6 +3,7 @@
 from tests.api.conftest import Node
 from tests.api.support.accounts import create_admin_alice, scoped_token
 from tests.api.support.paths import ME
+from tests.api.support.responses import get_items
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen
@@ -39,6 +40,21 @@ async def test_admin_issues_service_account_token_and_rotates_signing_key(
     await box.get_by_role("button", name="Remove").click()
     await expect(page.locator("[data-token]")).to_have_count(0)
     assert (await node.get("/api/v1/me", token)).status == 401
+
+
+async def test_admin_adds_a_bot_that_is_no_administrator(node: Node, open_page: OpenPage) -> None:
+    alice = await create_admin_alice(node)
+    page = await own_screen(node, open_page, "admin/programs")
+    box = page.get_by_role("dialog")
+    await page.get_by_role("button", name="New service account").click()
+    await box.locator("[name=login]").fill("chatbot")
+    await box.get_by_label("Administrator").check()
+    await box.get_by_label("bot:").check()
+    await box.get_by_role("button", name="Save").click()
+    await expect(box).to_have_count(0)
+    await expect(page.get_by_text("bot: as staff")).to_be_visible()
+    (bot,) = await get_items(node, "/api/v1/admin/service-accounts", alice)
+    assert (bot["role"], bot["as_deputy"]) == ("user", True)
 
 
 async def test_end_all_sessions_revokes_api_tokens_only_if_selected(node: Node, open_page: OpenPage) -> None:

@@ -19,6 +19,10 @@ function add() {
   const username = new NewUsername(login);
   const description = el("input", { name: "description", maxlength: 200 });
   const admin = el("input", { type: "checkbox" });
+  const deputy = el("input", { type: "checkbox" });
+  // An account is either an administrator or a deputy.
+  admin.addEventListener("change", () => (deputy.checked = false));
+  deputy.addEventListener("change", () => (admin.checked = false));
   return form({
     title: t("programs.add"),
     send: t("save"),
@@ -27,12 +31,13 @@ function add() {
       username.rule,
       field(t("description"), description),
       check(translate("account.admin"), admin),
+      check(t("programs.asDeputy"), deputy),
     ],
     work: () => {
       const role = admin.checked ? "admin" : "user";
-      return api
-        .post(SERVICES, { login: login.value.trim(), description: description.value, role })
-        .catch(username.explain);
+      const account = { login: login.value.trim(), description: description.value, role };
+      if (deputy.checked) account.as_deputy = true;
+      return api.post(SERVICES, account).catch(username.explain);
     },
   });
 }
@@ -49,6 +54,7 @@ function serviceCard(each, draw) {
   const notes = [
     each.description,
     each.role === "admin" && translate("account.admin"),
+    each.as_deputy && t("programs.asDeputy"),
     each.blocked && t("blocked"),
   ];
   return card(
