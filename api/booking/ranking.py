@@ -17,11 +17,9 @@ from typing import NamedTuple
 
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.booking.bookable import Purpose, is_closed, pass_filter
-from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.seat_order import FAR, Distance, RankedSeat, SeatOrders
 from deskraft.api.core.views.hidden_zones import is_hidden
 from deskraft.api.spaces.spaces.user_limits import trial_place
-from deskraft.node.replica import Replica, UnavailableError
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -33,7 +31,6 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
-BOOKINGS_SCANNED = 50  # How many of the user's latest bookings are scanned to find their usual seats.
 HABIT = 2  # A seat needs at least this many bookings to count as the user's usual seat.
 NO_HABIT = (3, 0)  # The rank of a seat that is not the user's usual, favourite or last-used seat.
 
@@ -66,16 +63,6 @@ class Habits(NamedTuple):
         if not reasons:
             return NO_HABIT
         return ("usual", "favourite", "last").index(reasons[0]), self.favourites.get((space_id, seat_id), 0)
-
-
-async def recent_bookings(replica: Replica, user_id: str) -> list[Booking]:
-    """Return the user's latest bookings, newest first, without the archive while that is unavailable."""
-    if user_id not in replica.state.accounts.users:
-        return []  # Guests share one id, and have no habits.
-    try:
-        return (await bookings_of_user(replica, user_id).page(BOOKINGS_SCANNED, ALL_BOOKINGS))[0]
-    except UnavailableError:
-        return (await bookings_of_user(replica, user_id).page(BOOKINGS_SCANNED, None))[0]
 
 
 def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int) -> Habits:

@@ -17,9 +17,10 @@ from aiohttp import web
 from deskraft.api.auth.handlers import error_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookable import FOR_WHAT, purpose_of, seat_filter
+from deskraft.api.booking.bookings.history import recent_bookings
 from deskraft.api.booking.bookings.resolve import parse_time
 from deskraft.api.booking.moves import MOVE_PROBLEMS
-from deskraft.api.booking.ranking import Drawbacks, Preference, Ranking, recent_bookings
+from deskraft.api.booking.ranking import Drawbacks, Preference, Ranking
 from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
 from deskraft.api.core.problems import ApiError, parameter_error
@@ -40,7 +41,7 @@ from deskraft.wire.bookings import SuggestionsView, SuggestionView
 MAX_SUGGESTED = 10
 MAX_SCANNED = 20_000  # Limit on the seats scanned per request, across all spaces.
 # Errors about the request itself. They are returned only if every space raises one.
-_OF_THE_PURPOSE = ("forbidden", "booking-not-found", "invalid-parameter")
+_OF_THE_PURPOSE = ("forbidden", "user-not-found", "booking-not-found", "invalid-parameter")
 
 ROUTES = Routes()
 
@@ -108,6 +109,7 @@ NEAR = Parameter(
     problems=(
         "invalid-body",
         "forbidden",
+        "user-not-found",
         "ambiguous-person",
         *MOVE_PROBLEMS,
     ),

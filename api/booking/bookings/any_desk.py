@@ -13,8 +13,9 @@ from deskraft.api.auth.handlers import error_of, execute_resolved
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_for_in
 from deskraft.api.booking.bookable import Purpose, is_closed, is_free
+from deskraft.api.booking.bookings.history import recent_bookings
 from deskraft.api.booking.bookings.schemas import AnyDeskBody, ForWhomBody
-from deskraft.api.booking.ranking import Drawbacks, Ranking, recent_bookings
+from deskraft.api.booking.ranking import Drawbacks, Ranking
 from deskraft.api.booking.seat_order import RankedSeat, SeatOrders
 from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.spaces.availability import Wanted

@@ -12,7 +12,7 @@ from operator import itemgetter
 
 from deskraft.api.core.problems import parameter_error
 from deskraft.node.archive.reader import Wanted
-from deskraft.node.replica import Replica
+from deskraft.node.replica import Replica, UnavailableError
 from deskraft.statemachine.archive.rows import Row, booking_of, series_of
 from deskraft.statemachine.archive.store import Positions
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -22,6 +22,7 @@ ALL_BOOKINGS = Wanted()
 ALL_SERIES = Wanted("series")
 # Archive queries per page. A query is repeated when `fits` rejects rows that the index matched.
 MAX_SEARCHES = 3
+BOOKINGS_SCANNED = 50  # How many of the user's latest bookings are scanned to find their usual seats.
 _REPEATED_SEARCH_ROWS = 100  # A repeated archive query asks for at least this many rows.
 _POSITION_DIGITS = 9  # The longest position that a cursor may hold.
 
@@ -209,6 +210,16 @@ def bookings_of_user(replica: Replica, user_id: str) -> Listing[Booking]:
         detached=state.bookings.full,
         read_ahead=lambda: replica.archive.newest.of(state, user_id),
     )
+
+
+async def recent_bookings(replica: Replica, user_id: str) -> list[Booking]:
+    """Return the user's latest bookings, newest first, without the archive while that is unavailable."""
+    if user_id not in replica.state.accounts.users:
+        return []  # Guests share one id, and have no habits.
+    try:
+        return (await bookings_of_user(replica, user_id).page(BOOKINGS_SCANNED, ALL_BOOKINGS))[0]
+    except UnavailableError:
+        return (await bookings_of_user(replica, user_id).page(BOOKINGS_SCANNED, None))[0]
 
 
 def series_of_user(replica: Replica, user_id: str) -> Listing[Series]:

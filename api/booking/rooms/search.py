@@ -67,7 +67,7 @@ MINUTES = _number("minutes", "How long; rounded up to whole slots.", 24 * 60, US
         IN_ZONE,
         FITTING,
     ),
-    problems=("invalid-body", "forbidden", *MOVE_PROBLEMS),
+    problems=("invalid-body", "forbidden", "user-not-found", *MOVE_PROBLEMS),
 )
 async def search(context: RequestContext, _: None) -> web.Response:
     """Returns at most 20 rooms that the caller may book: rooms that cost no passes first, then the smallest. The results are not reserved.

@@ -208,7 +208,7 @@ async def get_space(context: RequestContext, _: None) -> web.Response:
             "user_id", "Show this user's bookings, zones and limits. For staff and the user's deputies."
         ),
     ),
-    problems=("not-found", "booking-not-found", "forbidden"),
+    problems=("not-found", "booking-not-found", "forbidden", "user-not-found"),
     compressed=True,
 )
 async def availability(context: RequestContext, _: None) -> web.Response:
@@ -224,6 +224,8 @@ async def availability(context: RequestContext, _: None) -> web.Response:
     owner_id = context.query.get("user_id", reader_id)
     if owner_id != reader_id and (reader is None or not acts_for_in(state, reader, owner_id, space.id)):
         raise ApiError("forbidden", "This person does not let you book for them.")
+    if owner_id != reader_id and owner_id not in state.accounts.users:
+        raise ApiError("user-not-found")
     content = page.content(services.response_cache, state, space, reader_id, owner_id, now_ms, moved)
     return raw_json_response(content, context.index)
 

@@ -243,7 +243,7 @@ class Mover:
             tables, accounts = self._tables, self._tables.accounts
             self._context.work += (len(accounts.statuses) + len(accounts.administrators)) // 8
             staff = {user_id for user_id, status in accounts.statuses.items() if space_id in status.staff_of}
-            staff -= set(filter(accounts.acts_as_deputy, staff))
+            staff = {user_id for user_id in staff if not accounts.acts_as_deputy(user_id)}
             active = (
                 user_id for user_id in {*staff, *accounts.administrators} if not has_left(tables, user_id)
             )

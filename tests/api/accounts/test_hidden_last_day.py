@@ -60,7 +60,7 @@ def bookings(today, later):
         Call(f"POST {BOOKINGS}", place(later, ROOM) | ALICE, "meeting"),
         Call(f"POST {BOOKINGS}", place(today, ROOM) | ALICE | {"slots": 12}),  # No pass, until the renewal.
         Call("POST /book", {"space": "hq", "seat": "A1", "date": day(later + 3), "time": "10:00"} | ALICE),
-        Call("POST /book", {"space": "hq", "date": day(later + 8), "time": "10:00"} | ALICE),  # Any desk.
+        Call("POST /book", {"space": "hq", "any": {}, "date": day(later + 8), "time": "10:00"} | ALICE),
         Call(f"POST {BOOKINGS}/basket", {"items": [place(later + 4), place(later + 5)]}),
         Call(f"POST {BOOKINGS}/basket", {"items": [place(today, ROOM) | {"slots": 12}]}),
         Call(f"POST {SERIES}/preview", place(today, "A2") | ALICE | {"rrule": "FREQ=WEEKLY;COUNT=12"}),

@@ -175,6 +175,31 @@ async def test_switching_desks_suggests_approval_last_unless_the_zone_is_approve
         assert [item["seat_id"] for item in await get_items(node, path, alice)] == expected.split()
 
 
+async def test_email_names_the_bot_as_a_deputy_and_not_as_staff(team):
+    assert (await team.node.put(f"{ME}/deputies", {"logins": ["bob"]}, team.tokens["alice"])).ok
+    callers = team.tokens["bob"], await create_bot(team.node), team.tokens["admin"]
+    openings = []
+    for hour, caller in enumerate(callers, 10):
+        body = ANY | {"time": f"{hour}:00", "user_id": team.ids["alice"]}
+        await expect_ok(await team.node.post("/book", body, caller), 201)
+        await team.mails()
+        openings.append(team.server.received[-1].body("plain").splitlines()[0])
+    by_deputy, by_bot, by_staff = openings
+    assert by_deputy == by_bot != by_staff
+
+
+async def test_unknown_member_is_named_as_such(office):
+    node = office.node
+    await expect_ok(await node.patch(f"{HQ}/seats/B1", {"kind": "room", "capacity": 4}, office.admin))
+    for caller in office.admin, await create_bot(node):
+        await expect_problem(
+            await node.post("/book", ANY | {"user_id": "nobody"}, caller), 404, "user-not-found"
+        )
+    for read in "suggestions?time=10:00&", "rooms?time=10:00&", "spaces/hq/availability?":
+        response = await node.get(f"/api/v1/{read}date={DAY}&user_id=nobody", office.admin)
+        await expect_problem(response, 404, "user-not-found")
+
+
 async def test_filters_choose_the_desk_on_both_endpoints(node):
     admin, alice, bob = await define_seat_fields(node), await node.user(), await node.user("bob")
     await expect_ok(await node.patch(f"{HQ}/seats/B1", {"zone": "Loft", "attributes": ["quiet"]}, admin))
