@@ -49,7 +49,9 @@ def build() -> None:
     buildah("add", base, BUILD / suite, "/")
     mounted = Path(buildah("mount", base).strip())
     prefix = Path(sys.base_prefix).resolve()
-    run("cp", "-a", "--parents", prefix, mounted)
+    copy = mounted / prefix.relative_to("/")
+    copy.mkdir(parents=True, exist_ok=True)
+    run("cp", "-a", "--no-target-directory", prefix, copy)
     run("ln", "-sfn", Path(sys.executable).resolve(), mounted / "usr/bin/python3")
     buildah("commit", "--rm", base, "localhost/base")
     trust = []
