@@ -26,7 +26,8 @@ VARIABLES = {
     "`bootstrap.admin.password_env` in cluster.yml can name another variable.",
     "XDG_CONFIG_HOME": "The session is stored in `deskraft/session.json` in this directory (default: `~/.config`), "
     "readable only by you.",
-    "SSL_CERT_FILE": "The certificate authorities to trust for HTTPS, as a PEM file.",
+    "SSL_CERT_FILE": "The certificate authorities to trust for HTTPS, as a PEM file (default: the host's).",
+    "REQUESTS_CA_BUNDLE": "The same, for a node's export of traces.",
     "NO_COLOR": "If not empty, the output has no colours.",
     "COLUMNS": "The width of tables.",
 }
