@@ -232,8 +232,9 @@ def test_quota_and_cutoff_apply_to_original_slot_while_move_is_pending() -> None
 
 
 @pytest.mark.parametrize("lost", ["time", "seat", "other time"])
-def test_declined_move_notifies_if_original_slot_was_closed(lost: str) -> None:
+def test_declined_move_notifies_if_original_slot_was_closed_before_rules_version_13(lost: str) -> None:
     office = an_approved_booking()
+    office.state.version = 12
     assert office.move(TEN + CELLS_PER_DAY, 2, "A2").ok
     if lost == "seat":
         office.put_seat("A1", retired=True)

@@ -39,7 +39,7 @@ from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.search_length import examples
 from tests.statemachine.support.bookings import (
-    has_promoted_seat,
+    has_pausing_seat,
     join_waitlist,
     waitlist_entry,
     waitlist_status,
@@ -469,7 +469,7 @@ def _in_order(world: World, line: list[WaitlistEntry], start: int, end: int, sea
         if (each.want.start_cell, each.end_cell) == (start, end)
         and each.want.seat_id in ("", seat)
         and each.id in world.state.waitlist.by_id
-        and not has_promoted_seat(world.state, each)
+        and not has_pausing_seat(world.state, each)
     ]
     assert exact == sorted(exact), "promoted before waiting"
 
@@ -517,7 +517,7 @@ def _nobody_waits_for_what_is_free(world: World, most: int = 0) -> None:
     for waiter in world.state.waitlist.by_id.values():
         if waiter.status != "waiting" or waiter.begins_ms <= world.state.now_ms:
             continue
-        if has_promoted_seat(world.state, waiter):
+        if has_pausing_seat(world.state, waiter):
             continue
         if most and len(world.state.bookings.upcoming_of(waiter.user_id, world.state.now_ms)) >= most:
             continue

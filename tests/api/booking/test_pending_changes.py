@@ -106,6 +106,16 @@ async def test_keeping_keeps_both_places_and_names_the_touched_one(office, how, 
     assert await notices(office, 2) == [("affected", place[0], "Repairs"), ("moved", "A2", None)]
 
 
+@pytest.mark.parametrize(
+    ("how", "last"), [("outage", "affected"), ("closure", "affected"), ("fixed desk", "moved")]
+)
+async def test_decline_reminds_the_member_if_the_kept_place_is_unusable(office, how, last):
+    booking = await ask_for_change(office)
+    await touch(office, how, HELD, "keep")
+    await office.post(f"{booking}/decline", {})
+    assert (await notices(office, 1))[0][:2] == (last, "A1")
+
+
 @pytest.mark.parametrize(("then", "status"), [("cancel", "cancelled"), ("keep", "requested")])
 @pytest.mark.usefixtures("either_size")
 async def test_closure_of_both_places_counts_one_booking(office, then, status):

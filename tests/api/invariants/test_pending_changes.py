@@ -21,7 +21,7 @@ SHIFTS = {
     "start earlier": (-60, 0),
     "next day": (DAY, DAY),
 }
-STEPS = (*SHIFTS, "other seat", "first time", "approve", "decline")
+STEPS = (*SHIFTS, "other seat", "first time", "break a seat", "approve", "decline")
 # The features, the seat that needs no approval, and the policy. An administrator books three hours, whatever the policy.
 OFFICES = {
     "desks": ((), "A1", {"monthly_minutes": 240, "daily_bookings": 1}),
@@ -46,12 +46,15 @@ class Walk(Script):
             before = self.model.bookings[booking_id]
             self.take_step(step, before)
         has_changed = self.model.bookings[booking_id] != before
-        self.cancel(STAFF, booking_id)
+        if self.model.bookings[booking_id].live:
+            self.cancel(STAFF, booking_id)
         self.log.clear()
         return has_changed
 
     def take_step(self, step, booking):
         place = booking.place
+        if not booking.live:
+            return
         if step in SHIFTS:
             start, end = place.start + SHIFTS[step][0], place.end + SHIFTS[step][1]
             if start < end:
@@ -60,12 +63,20 @@ class Walk(Script):
             self.move("ann", booking.id, replace(place, seat=self.first_seat if place.seat == "R1" else "R1"))
         elif step == "first time":
             self.change(booking.id, place.seat, 10, 13)
+        elif step == "break a seat":
+            self.break_seat()
         elif booking.status == "requested":
             self.respond(booking.id, step)
 
+    def break_seat(self):
+        """Cancel by an outage what the booking holds on its first seat, and then repair that seat."""
+        seat = "office", self.first_seat
+        for _ in range(2):
+            self.toggle_outage(seat, (0, 0, 8), "cancel")
+
     def walk(self, steps, length):
         """Play the steps, and each continuation up to `length` steps. A step that changes nothing is not continued."""
-        if self.play(steps) and len(steps) < length:
+        if (self.play(steps) or steps[-1] == "break a seat") and len(steps) < length:
             for step in STEPS:
                 self.walk((*steps, step), length)
 

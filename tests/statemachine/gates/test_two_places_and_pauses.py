@@ -2,9 +2,11 @@
 
 import pytest
 
-from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.booking.bookings.model import BookingAffected, CancelBooking
+from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
+    PendingChange,
     PutSeat,
     Review,
     SeatDetails,
@@ -55,6 +57,30 @@ def test_change_takes_only_the_touched_place_from_rules_version_13(
     drain(office)
     assert (office.get().status, office.get().seat_id) == (status, seat_id)
     assert office.state.requests.pending_change_count == pending_changes
+    assert_valid_and_restorable(office)
+
+
+@pytest.mark.parametrize("seat_ids", [("A1", "A2"), ("A2", "A1")])
+@pytest.mark.parametrize(
+    ("fates", "status", "kept"),
+    [
+        ({"A1": "cancel", "A2": "cancel"}, "cancelled", []),
+        ({"A1": "keep", "A2": "cancel"}, "confirmed", ["A1"]),
+        ({"A1": "cancel", "A2": "keep"}, "requested", ["A2"]),
+        ({"A1": "keep", "A2": "keep"}, "requested", ["A1", "A2"]),
+    ],
+)
+def test_two_unfinished_changes_each_reach_their_place_once(seat_ids, fates, status, kept):
+    office = with_pending_change(13)
+    now_ms = office.now_ms
+    for position, seat_id in enumerate(seat_ids):
+        scope = f"{office.state.index}.{position + 1}", "hq", seat_id, ((0, MAX_CELL),), None
+        change = PendingChange(*scope, "root", fates[seat_id], "Works", now_ms, now_ms, now_ms)
+        office.state.pending_changes.put(change)
+    drain(office)
+    events = [event for *_, event in office.state.feed.after((0, 0), 100)]
+    assert sorted(event.booking.seat_id for event in events if isinstance(event, BookingAffected)) == kept
+    assert office.get().status == status
     assert_valid_and_restorable(office)
 
 

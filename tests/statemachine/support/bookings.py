@@ -134,8 +134,8 @@ def import_result(outcome: Outcome) -> Imported:
     return outcome.result
 
 
-def has_promoted_seat(state, waiter: WaitlistEntry) -> bool:
-    """Return whether another waitlist entry has given the entry's user a seat of that kind during its time."""
+def has_pausing_seat(state, waiter: WaitlistEntry) -> bool:
+    """Return whether the user got a seat of the entry's kind for its time after joining, or by a promotion."""
     want, is_room = waiter.want, state.spaces.is_room
     return any(
         booking.status in ("confirmed", "requested")
@@ -143,6 +143,9 @@ def has_promoted_seat(state, waiter: WaitlistEntry) -> bool:
         and booking.start_cell < waiter.end_cell
         and want.start_cell < booking.end_cell
         and is_room(booking.space_id, booking.seat_id) == is_room(want.space_id, want.seat_id)
-        and any(step.kind == "promoted" for step in state.bookings.history_of(booking))
+        and (
+            tuple(map(int, booking.revision.split("."))) > waiter.place_in_line
+            or any(step.kind == "promoted" for step in state.bookings.history_of(booking))
+        )
         for booking in map(state.bookings.by_id.get, state.bookings.by_user.get(waiter.user_id, ()))
     )
