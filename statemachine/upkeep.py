@@ -15,7 +15,7 @@ from deskraft.statemachine.accounts.users import authorship
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.booking.past import recording as past
-from deskraft.statemachine.booking.repricing import reviews
+from deskraft.statemachine.booking.repricing import reviews, rounds
 from deskraft.statemachine.budget import allow_upkeep
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.sinks import rules as sinks
@@ -75,9 +75,7 @@ def _has_expired_rows(tables: Tables) -> bool:
 
 
 def after_commands(tables: Tables, context: ApplyContext) -> None:
-    """Advance the sinks' cursors past the events that this entry will evict, and store earlier settings."""
-    if context.events and tables.steps.upkeep(FEED_OVERFLOW):
-        sinks.make_room(tables, context.events, context.index)
+    """Store earlier settings, settle new prices, and advance the sinks' cursors past the events to be evicted."""
     replaced = tables.past.replaced
     replaced.is_open = False
     if replaced.has_records:
@@ -86,6 +84,10 @@ def after_commands(tables: Tables, context: ApplyContext) -> None:
             if tables.version >= gates.REPRICED_AT_START:
                 reviews.start(tables, context)
         replaced.clear()
+    if tables.rounds.started:
+        rounds.fire_started(tables, context)
+    if context.events and tables.steps.upkeep(FEED_OVERFLOW):
+        sinks.make_room(tables, context.events, context.index)
 
 
 def due_ms(tables: Tables) -> int | None:

@@ -15,6 +15,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.people import person_view, tidy_name
 from deskraft.api.core.views.unusable_passes import Spending, usable_accounts
+from deskraft.api.spaces.spaces.ended_flat_rates import FlatRatesBefore
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.limits import MAX_GROUP_CHANGES
@@ -158,7 +159,8 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 async def change_members(context: RequestContext, body: MembersBody) -> web.Response:
     """The changes are applied atomically. Existing bookings are kept.
 
-    The response has `warnings` if a user can no longer spend passes that they hold.
+    The response has `warnings` if a user can no longer spend passes that they hold, or must pay for
+    bookings of a flat rate.
     """
     user_ids = (*body.add, *body.remove)
     if len(set(user_ids)) < len(user_ids):
@@ -171,8 +173,10 @@ async def change_members(context: RequestContext, body: MembersBody) -> web.Resp
     # The state machine rejects the command from non-administrators.
     is_admin = caller is not None and caller.role == "admin"
     usable_before = usable_accounts(replica.state, user_ids) if is_admin else []
+    flat_rates = FlatRatesBefore(replica.state, user_ids if is_admin else ())
     outcome = await submit(context, command, body, translate=_api_error)
-    return warnings_response(list(Spending(replica.state).warnings(usable_before)), outcome.index)
+    warnings = [*Spending(replica.state).warnings(usable_before), *await flat_rates.warnings(replica.state)]
+    return warnings_response(warnings, outcome.index)
 
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:

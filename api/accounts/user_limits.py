@@ -11,6 +11,7 @@ from deskraft.api.core.local_time import LAST_YEAR
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.views.unusable_passes import Spending, usable_accounts
+from deskraft.api.spaces.spaces.ended_flat_rates import FlatRatesBefore
 from deskraft.api.spaces.spaces.overrides import override_after
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy, SetLimits
 from deskraft.statemachine.record import CELL_SECONDS
@@ -35,16 +36,19 @@ async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
     """A limit that the user does not set comes from the user's groups, or else from the space. Existing
     bookings are kept.
 
-    The response has `warnings` if the user can no longer spend passes that they hold.
+    The response has `warnings` if the user can no longer spend passes that they hold, or must pay for
+    bookings of a flat rate.
     """
     replica, user_id = context.services.replica, path_id(context, "user_id", "user-not-found")
     usable_before = usable_accounts(replica.state, [user_id])
+    flat_rates = FlatRatesBefore(replica.state, [user_id])
     outcome = await execute_resolved(
         context, body, lambda state: _command(state, user_id, body), "user-not-found"
     )
     if not outcome.ok:
         raise error_of(context, outcome)
-    return warnings_response(list(Spending(replica.state).warnings(usable_before)), outcome.index)
+    warnings = [*Spending(replica.state).warnings(usable_before), *await flat_rates.warnings(replica.state)]
+    return warnings_response(warnings, outcome.index)
 
 
 def _command(state: State, user_id: str, body: LimitsBody) -> SetLimits:

@@ -33,7 +33,7 @@ from deskraft.api.imports.stored_places import local_text
 from deskraft.statemachine.accounts.users.model import ERASED, User
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.booking.passes.prices import Tariff
+from deskraft.statemachine.booking.passes.tariff import Tariff
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.imports.model import ImportBookings
 from deskraft.statemachine.imports.rules import UNCHANGED

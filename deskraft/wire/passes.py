@@ -61,6 +61,12 @@ class MonthlyLimitView(Struct, frozen=True):
     renews_on: str
 
 
+Unpaid = Annotated[
+    Amount,
+    Meta(description="What the person's coming bookings have yet to pay. New passes go to them first."),
+]
+
+
 class BalanceView(Struct, frozen=True):
     """The passes of a person or a group in one unit: granted + corrected = spent + expired + balance. `spent` is net of refunds.
 
@@ -89,6 +95,7 @@ class BalanceView(Struct, frozen=True):
         Amount, Meta(description="What was drawn ahead for recent or coming dates, and no plan pays for.")
     ] = 0
     left: Annotated[Amount | None, Meta(description="What can pay for the requested `date`.")] = None
+    unpaid: Unpaid = 0
 
 
 class DrawnBookingView(Struct, frozen=True):
@@ -221,6 +228,7 @@ class CostView(Struct, frozen=True, omit_defaults=True):
     left_after: Annotated[
         Amount | None, Meta(description="What can pay for the booking's date after such a move.")
     ] = None
+    unpaid: Unpaid = 0
 
 
 class ChargesView(Struct, frozen=True):

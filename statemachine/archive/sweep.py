@@ -87,6 +87,7 @@ def is_needed(tables: Tables, booking: Booking) -> bool:
     return (
         booking.user_id == GUEST
         or is_leavers_later_desk(tables, booking)
+        or booking.user_id in tables.departures.lockouts
         or booking.id in tables.meetings.by_booking
         or booking.id in tables.requests.open
         or (booking.id in tables.bookings.to_reprice and booking.status in LIVE)

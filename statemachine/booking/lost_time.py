@@ -9,6 +9,7 @@ from collections.abc import Container
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.approval.held_places import approved_booking, places_of
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.policies import bookings_of
 from deskraft.statemachine.booking.rooms.limits import is_overfull
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import open_cells, timetable_of
@@ -144,3 +145,18 @@ def _closed_cells(tables: Tables, booking: Booking, whole: int) -> int:
     tables.meter.charge(DAY_WORK * (1 + (booking.end_cell - booking.start_cell) // CELLS_PER_DAY))
     timetable = timetable_of(space, rules, zone[-1].offsets)
     return whole & ~open_cells(timetable, booking.start_cell, booking.end_cell)
+
+
+def booked_desk_cells(
+    tables: Tables, user_id: str, start_cell: int, end_cell: int, but: Booking | None = None
+) -> int:
+    """Return the bitmap of the cells in which the user has booked a working desk. Bit 0 is `start_cell`."""
+    bits = 0
+    for booking in bookings_of(tables, user_id, start_cell, end_cell, but):
+        tables.meter.charge(3)
+        seat = booking.space_id, booking.seat_id
+        if not tables.spaces.is_room(*seat):
+            first, last = max(start_cell, booking.start_cell), min(end_cell, booking.end_cell)
+            booked = (1 << last - first) - 1 << first - start_cell
+            bits |= booked & ~tables.occupancy.out_cells(*seat, start_cell, end_cell)
+    return bits

@@ -26,7 +26,7 @@ from deskraft.statemachine.booking.bookings.store import BookingStore
 from deskraft.statemachine.booking.checkin.store import CheckInStore
 from deskraft.statemachine.booking.passes.store import PassStore
 from deskraft.statemachine.booking.past.store import PastStore
-from deskraft.statemachine.booking.repricing.store import ReviewStore
+from deskraft.statemachine.booking.repricing.store import ReviewStore, RoundStore
 from deskraft.statemachine.booking.rooms.invitation_store import InvitationStore
 from deskraft.statemachine.booking.rooms.store import MeetingStore
 from deskraft.statemachine.booking.undo.store import UndoStore
@@ -95,6 +95,7 @@ class Tables:
         self.spaces = SpaceStore(self.changes, self.past)
         self.occupancy = Occupancy(self.meter)
         self.assignments = self.occupancy.assignments
+        self.assignments.replaced = self.past.replaced
         self.alternatives = Finder(self.occupancy)
         self.never_booked = NeverBookedStore(self.occupancy)
         self.meetings = MeetingStore(self.timers, self.accounts.statuses)
@@ -109,6 +110,7 @@ class Tables:
         self.requests = RequestStore(self.timers)
         self.passes = PassStore(self.timers)
         self.reviews = ReviewStore(self.timers)
+        self.rounds = RoundStore(self.timers)
         self.undo = UndoStore()
         self.pending_changes = PendingChangeStore(self.timers)
         # Maps a time zone to the stored versions of its offsets, oldest first.

@@ -10,7 +10,7 @@ from deskraft.api.booking.reports.utilisation import span_of
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.views.last_days import as_known_to
 from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH
-from deskraft.statemachine.booking.passes.prices import is_required_somewhere
+from deskraft.statemachine.booking.passes.tariff import is_required_somewhere
 from deskraft.statemachine.booking.past.model import NO_PRICING
 from deskraft.statemachine.booking.past.store import pricing_of
 from deskraft.statemachine.booking.policies import is_administrator

@@ -31,8 +31,9 @@ from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.dues import within
 from deskraft.statemachine.booking.passes.model import Due
-from deskraft.statemachine.booking.passes.prices import is_required_somewhere
+from deskraft.statemachine.booking.passes.replacements import lost_cells
 from deskraft.statemachine.booking.passes.settlement import idle_dues
+from deskraft.statemachine.booking.passes.tariff import is_required_somewhere
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Policy, Space
@@ -200,15 +201,17 @@ def _fields(prefix: bytes, refusals: list[SlotRefusalView | None], minutes: int 
 
 
 def _cheapest_slot(state: State, user_id: str, first_slot: BookSeat, count: int, now_ms: int) -> BookSeat:
-    """Return a slot of the day that the user's desk hours have paid for but that is given up, or else the first slot.
+    """Return a slot of the day that the user can book with an empty balance, or else the first slot.
 
-    After a no-show, the user can book that time again even with an empty balance.
+    That is time in which their fixed desk is unusable, or which desk hours have paid for before a no-show.
     """
-    if user_id not in state.passes.payments_of:
-        return first_slot
     start_cell = first_slot.start_cell
     slot_cells = first_slot.grid.slot_cells
     day = Due("desk_hour", first_slot.space_id, 0, start_cell, start_cell + count * slot_cells)
+    for desk in state.assignments.of_user(user_id):
+        last_lost = lost_cells(state, desk, start_cell, day.end_cell).bit_length() - 1
+        if last_lost >= max(0, now_ms // CELL_MS - start_cell):
+            return replace(first_slot, start_cell=start_cell + last_lost // slot_cells * slot_cells)
     for booking_id in state.passes.hourly_payments_near(user_id, [day]):
         idle = idle_dues(state, state.passes.payments[booking_id], day.unit)
         for due in within(idle, max(start_cell, now_ms // CELL_MS), day.end_cell):

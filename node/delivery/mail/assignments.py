@@ -8,6 +8,7 @@ from deskraft.node.delivery.localization import Language, Reader, dates, weekday
 from deskraft.node.delivery.mail.content import Fact, MailContent, plain
 from deskraft.node.delivery.mail.disruptions import closure_rows, outage_row
 from deskraft.node.delivery.mail.wording import WORDS
+from deskraft.statemachine import gates
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
     NO_END,
@@ -15,7 +16,7 @@ from deskraft.statemachine.booking.assignments.model import (
     AssignmentChange,
     AssignmentChanged,
 )
-from deskraft.statemachine.booking.passes.prices import Tariff
+from deskraft.statemachine.booking.passes.tariff import Tariff
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
@@ -58,7 +59,7 @@ _WORDS: dict[Language, _Words] = {
         affected="Please check your fixed desk: {place}",
         closure="The space will be closed, or have shorter hours, on days of your fixed desk.",
         outage="Your fixed desk will be out of service. You can book another desk for that time.",
-        outage_with_passes="Your fixed desk will be out of service. Ask the front desk for another one: it is free for that time.",
+        outage_with_passes="Your fixed desk will be out of service. Book another one: it is free for that time.",
         still_assigned="The desk stays assigned to you.",
     ),
     "ru": _Words(
@@ -80,7 +81,7 @@ _WORDS: dict[Language, _Words] = {
         affected="Проверьте закреплённое место: {place}",
         closure="В дни, на которые за вами закреплено место, коворкинг будет закрыт или сократит часы работы.",
         outage="Ваше закреплённое место будет недоступно. На это время можно забронировать другое.",
-        outage_with_passes="Ваше закреплённое место будет недоступно. Попросите на ресепшене другое: на это время оно бесплатно.",
+        outage_with_passes="Ваше закреплённое место будет недоступно. Забронируйте другое: на это время оно бесплатно.",
         still_assigned="Место остаётся закреплённым за вами.",
     ),
 }  # fmt: skip
@@ -116,8 +117,8 @@ def disruption_email(event: AssignmentAffected, state: State, reader: Reader) ->
     if event.outage is None:
         opening, rows = texts.closure, closure_rows(state, reader, space, *event.days)
     else:
-        is_charged = _charges_for_desks(state, desk.user_id, space)
-        opening = texts.outage_with_passes if is_charged else texts.outage
+        is_free = state.version >= gates.FIXED_DESK_PAYS and _charges_for_desks(state, desk.user_id, space)
+        opening = texts.outage_with_passes if is_free else texts.outage
         rows = [outage_row(reader, space, event.outage)]
     if event.reason:
         rows.append((WORDS[reader.language].reason, plain(event.reason)))

@@ -47,6 +47,19 @@ class Departure(Record, frozen=True):
         return self.replaced_day if self.by_list else self.last_day
 
 
+class Lockout(Record, frozen=True):
+    """The block of a leaver who has returned, while its desk bookings are being refunded.
+
+    `unchecked` is how many of the user's bookings, counted from the oldest, are yet to be examined at `due_ms`.
+    """
+
+    user_id: str
+    since_cell: int
+    until_cell: int
+    due_ms: int
+    unchecked: int
+
+
 class Leaving(Record, frozen=True):
     """What a staff list says of a membership: that it `has_ended`, that it ends on `last_day`, or neither.
 

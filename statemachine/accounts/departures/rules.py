@@ -22,6 +22,7 @@ from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import AccountStatus, Listing
 from deskraft.statemachine.booking.passes.plans import resume_plans
+from deskraft.statemachine.booking.repricing import marks
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import DESKS_HELD_MS, LEAVERS_BURST_MS, MAX_LAST_DAY
 from deskraft.statemachine.outcomes import Outcome
@@ -94,6 +95,7 @@ def _move(
     tables: Tables, context: ApplyContext, actor_id: str, user_id: str, last_day: int, *, by_list: bool
 ) -> None:
     """Store or clear a last day that has not ended, and retry what the earlier one prevented."""
+    before = tables.departures.by_user.get(user_id)
     if last_day:
         position = dates.put_coming(tables, context, actor_id, user_id, last_day, by_list=by_list)
         audit.record(tables, context.index, position, actor_id, "last-day-set", user_id)
@@ -102,6 +104,13 @@ def _move(
         dates.clear(tables, context, actor_id, user_id)
     if not users.is_blocked(tables, user_id):
         resume_plans(tables, user_id)
+        # A hidden date has held no payment back, unless it has passed.
+        if (
+            before
+            and tables.version >= gates.PRICE_SETTLED_EARLY
+            and (not before.by_list or before.last_day <= dates.today(tables, context))
+        ):
+            marks.start_round(tables, user_id)
         serve_again(tables, context, user_id)
 
 

@@ -2,10 +2,10 @@
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts.departures.model import Departure
+from deskraft.statemachine.accounts.departures.model import Departure, Lockout
 from deskraft.statemachine.limits import DESKS_HELD_MS
 from deskraft.statemachine.store.last_changes import LastChanges
-from deskraft.statemachine.store.timers import DEPARTURE_DUE, Timers
+from deskraft.statemachine.store.timers import DEPARTURE_DUE, LOCKOUT_DUE, Timers
 
 
 class DepartureStore:
@@ -15,6 +15,7 @@ class DepartureStore:
         self._timers = timers
         self._changes = changes
         self.by_user: dict[str, Departure] = {}
+        self.lockouts: dict[str, Lockout] = {}  # By user.
         # Derived: the ids of the blocked leavers whose desks are not freed yet.
         self.holding: set[str] = set()
 
@@ -38,6 +39,15 @@ class DepartureStore:
             self._changes.note(user_id)
             self.holding.discard(user_id)
             self._timers.cancel(DEPARTURE_DUE + user_id)
+
+    def put_lockout(self, lockout: Lockout) -> None:
+        """Store a lockout and set its timer, or delete one whose bookings have all been examined."""
+        if lockout.unchecked:
+            self.lockouts[lockout.user_id] = lockout
+            self._timers.set(LOCKOUT_DUE + lockout.user_id, lockout.due_ms)
+        else:
+            self.lockouts.pop(lockout.user_id, None)
+            self._timers.cancel(LOCKOUT_DUE + lockout.user_id)
 
     def last_day_of(self, user_id: str) -> int:
         """Return the user's last day, or 0 if none is set."""

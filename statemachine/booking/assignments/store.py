@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.assignments.days import Period, day_at, reach_of
 from deskraft.statemachine.booking.assignments.model import Assignment, AssignmentZone
+from deskraft.statemachine.booking.past.store import Replaced
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.scan_meter import ScanMeter
@@ -28,6 +29,7 @@ class AssignmentStore:
 
     def __init__(self, meter: ScanMeter) -> None:
         self._meter = meter
+        self.replaced = Replaced()  # `Tables` puts the one here that all stores share.
         self.by_id: dict[str, Assignment] = {}  # All assignments by id, oldest first.
         self.zones: dict[str, AssignmentZone] = {}  # Each space's UTC offsets, by space id.
         # Derived indexes. Assignment ids are ordered oldest first.
@@ -48,6 +50,8 @@ class AssignmentStore:
         """Add an assignment, or replace the assignment with the same id."""
         of_seat = self._by_seat.setdefault((assignment.space_id, assignment.seat_id), [])
         before = self.by_id.get(assignment.id)
+        if self.replaced.is_open:
+            self.replaced.desks.setdefault(assignment.id, before)
         if before is not None:
             of_seat.remove(before)
             if before.user_id != assignment.user_id:
@@ -62,6 +66,8 @@ class AssignmentStore:
     def drop(self, assignment: Assignment) -> None:
         """Delete an assignment and its index entries."""
         del self.by_id[assignment.id]
+        if self.replaced.is_open:
+            self.replaced.desks.setdefault(assignment.id, assignment)
         seat = assignment.space_id, assignment.seat_id
         self._by_seat[seat].remove(assignment)
         if not self._by_seat[seat]:

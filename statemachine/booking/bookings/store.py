@@ -16,6 +16,7 @@ from deskraft.statemachine.booking.bookings.model import (
     FullBooking,
 )
 from deskraft.statemachine.booking.bookings.quota_totals import QuotaTotals
+from deskraft.statemachine.booking.bookings.start_order import StartOrder
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.rooms.model import SeriesCalendar
 from deskraft.statemachine.booking.rooms.store import MeetingStore
@@ -73,8 +74,11 @@ class BookingStore:
         # The notes, guest names and subjects of the bookings that have any, by booking id.
         self.details: dict[str, BookingDetails] = {}
         self.continuations: dict[str, Continuation] = {}  # By booking id.
-        self.to_reprice: dict[str, None] = {}  # Ids of the bookings that are priced again at their start.
+        self.to_reprice: dict[str, None] = {}  # Ids of the bookings whose new price is not settled.
+        # Ids of the unpaid bookings that were not charged at their start, because their owner was blocked.
+        self.excused: dict[str, None] = {}
         # The remaining attributes are derived indexes and caches.
+        self.marked = StartOrder(meter)  # The live bookings of `to_reprice`.
         self.ids: SplicedPages[str] = SplicedPages()  # Booking ids, in insertion order.
         # The series of each booking that joined it later, by the booking's id and creation time.
         self.joined_series: dict[tuple[str, int], str] = {}
@@ -419,6 +423,7 @@ class BookingStore:
         del self.by_id[booking.id]
         if booking.id in self.to_reprice:
             self.unmark_for_repricing(booking)
+        self.excused.pop(booking.id, None)
         self.details.pop(booking.id, None)
         self._leave_continued(booking)
         self.continuations.pop(booking.id, None)
@@ -427,6 +432,9 @@ class BookingStore:
     def mark_for_repricing(self, booking: Booking) -> None:
         """Mark a booking to be priced again. While it is confirmed, it has a timer at its start."""
         self.to_reprice[booking.id] = None
+        self.marked.discard(booking.id)
+        if booking.status in LIVE:
+            self.marked.add(booking)
         self._changes.note(booking.user_id)
         if booking.status == "confirmed":
             self._timers.set(PRICE_DUE + booking.id, booking.start_cell * CELL_MS)
@@ -436,6 +444,7 @@ class BookingStore:
     def unmark_for_repricing(self, booking: Booking) -> None:
         """Remove a booking's mark and its timer."""
         del self.to_reprice[booking.id]
+        self.marked.discard(booking.id)
         self._changes.note(booking.user_id)
         self._timers.cancel(PRICE_DUE + booking.id)
 

@@ -15,8 +15,8 @@ have *paid* for them. Each `Paid` remembers its lot, so that a refund can return
 
 No rule adds or subtracts passes for a booking by itself. It states the new dues, and `settle` makes the payment match them:
 
-    prices.py       the dues of a seat and a time
-    replacements.py the time that is free, because the seat replaces a broken fixed desk
+    prices.py       the dues of a seat and a time, in the unit that `tariff.py` names
+    replacements.py the time for which a fixed desk pays
     bills.py        the dues after a change, by `principles.py`. The payment with these dues is the *bill*
     settlement.py   keeps the passes that still fit the bill, and leaves the rest to the next two
     purchases.py    chooses lots for what is lacking. Each choice is a *purchase*

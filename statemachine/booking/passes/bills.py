@@ -25,6 +25,7 @@ from deskraft.statemachine.booking.passes.dues import (
     within,
 )
 from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Cause, Payment
+from deskraft.statemachine.booking.passes.tariff import Tariff
 from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MINUTES
@@ -124,7 +125,7 @@ def _prepaid_on_free_seat(tables: Tables, before: Booking, want: BookSeat) -> Du
     prepaid = [paid for paid in payment_of(tables, before).paid if paid.account_number == PAID_ELSEWHERE]
     if not prepaid:
         return ()
-    tariff = prices.Tariff(tables, before.user_id, want.space_id, before)
+    tariff = Tariff(tables, before.user_id, want.space_id, before)
     unit = tariff.unit_if_charged(want.seat_id)
     prepaid = [paid for paid in prepaid if paid.key.unit == unit]
     dues = () if tariff.unit_of(want.seat_id) else prices.price(tables, unit, want)
@@ -151,7 +152,7 @@ def _cap_unchecked_change(
     current_dues = payment_of(tables, before).dues
     approved_dues = prices.approved_dues(tables, before)
     if isinstance(want, BookSeat):
-        if prices.Tariff(tables, before.user_id, want.space_id).unit_of(want.seat_id) is not None:
+        if Tariff(tables, before.user_id, want.space_id).unit_of(want.seat_id) is not None:
             return dues
         return intersection(approved_dues or current_dues, dues)
     if waits or approved_booking(tables, before) is None:

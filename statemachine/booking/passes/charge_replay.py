@@ -12,7 +12,7 @@ from deskraft.statemachine.booking.lost_time import Ranges
 from deskraft.statemachine.booking.passes import prices
 from deskraft.statemachine.booking.passes.dues import Dues, outside, within
 from deskraft.statemachine.booking.passes.model import Due, Paid, PassAccount, Payment
-from deskraft.statemachine.booking.passes.prices import Tariff
+from deskraft.statemachine.booking.passes.tariff import Tariff
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS

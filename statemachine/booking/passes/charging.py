@@ -18,7 +18,7 @@ from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Attendance, Booking, BookSeat
 from deskraft.statemachine.booking.passes import bills, charge_replay, plans, prices
-from deskraft.statemachine.booking.passes.dues import Dues, amounts, union, within
+from deskraft.statemachine.booking.passes.dues import Dues, amounts, difference, union, within
 from deskraft.statemachine.booking.passes.model import (
     ELSEWHERE_EXPIRY,
     PAID_ELSEWHERE,
@@ -28,9 +28,9 @@ from deskraft.statemachine.booking.passes.model import (
     Paid,
     Payment,
 )
-from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.passes.replacements import without_free_time
 from deskraft.statemachine.booking.passes.settlement import settle
+from deskraft.statemachine.booking.passes.tariff import Tariff, is_required_somewhere
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction, next_renewal
 from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.booking.policies import LimitViolation
@@ -69,6 +69,9 @@ class Payer:
             () if isinstance(pending_items, Transaction) else pending_items
         )
         self.tariff = Tariff(tables, user_id, want.space_id, leaving)
+        is_holder = user_id in tables.assignments.by_user and tables.version >= gates.FIXED_DESK_PAYS
+        desks = tables.assignments.of_user(user_id) if is_holder else ()
+        self._own_desks = {(desk.space_id, desk.seat_id) for desk in desks}
         self._known: dict[object, LimitViolation | None] = {}
 
     def check_seat(self, seat_id: str) -> LimitViolation | None:
@@ -77,7 +80,8 @@ class Payer:
         if unit is None:
             return None
         # The cache key of a move includes the zone, because only some zones may require approval.
-        cache_key = unit, self._leaving and policies.zone_name(self._tables, self._want.space_id, seat_id)
+        zone = self._leaving and policies.zone_name(self._tables, self._want.space_id, seat_id)
+        cache_key = unit, zone, self.is_own_desk(seat_id) and seat_id
         if cache_key not in self._known:
             self._known[cache_key] = shortfall_violation(
                 self._tables,
@@ -85,6 +89,10 @@ class Payer:
                 self.try_to_pay(self._trial or Transaction(self._tables, self._context), seat_id),
             )
         return self._known[cache_key]
+
+    def is_own_desk(self, seat_id: str) -> bool:
+        """Return whether the seat is or was one of the user's fixed desks, so that its price may differ."""
+        return (self._want.space_id, seat_id) in self._own_desks
 
     def check_all_seats(self, seat_ids: Iterable[str]) -> LimitViolation | None:
         """Return the first seat's violation if the user can pay for none of these seats, else None."""
@@ -108,10 +116,9 @@ class Payer:
         )
         self._context.work += TRIAL_WORK * (1 + len(self._pending_items))
         for item in self._pending_items:
-            _pay(trial, "", user_id, _price(tables, self._actor_id, user_id, item))
+            self._pay_new(trial, Tariff(tables, user_id, item.space_id), item)
         if leaving is None:
-            dues = prices.price(tables, self.tariff.unit_of(seat_id), want)
-            return _pay(trial, "", user_id, _chargeable(tables, dues, self._actor_id, user_id, want))
+            return self._pay_new(trial, self.tariff, want)
         approved = approved_booking(tables, leaving)
         waits = bool(policies.approval_due_ms(tables, self._actor_id, user_id, want, approved))
         if tables.version < gates.PASS_SETTLEMENT:
@@ -120,6 +127,14 @@ class Payer:
             return charge_replay.charge_dues(trial, leaving.id, user_id, dues, fallback)
         bill = bills.after_change(tables, self._context, self._actor_id, leaving, want, waits=waits)
         return settle(trial, *bill)
+
+    def _pay_new(self, trial: Transaction, tariff: Tariff, want: BookSeat) -> Shortfall | None:
+        full = prices.price(self._tables, tariff.unit_of(want.seat_id), want)
+        free_time = trial.free_time.get(self._user_id, ())
+        dues = _chargeable(self._tables, full, self._actor_id, self._user_id, want, free_time)
+        if dues != full:
+            trial.free_time[self._user_id] = free_time + difference(full, dues)
+        return _pay(trial, "", self._user_id, dues)
 
 
 def payer_for(
@@ -132,7 +147,7 @@ def payer_for(
     pending_items: Sequence[BookSeat] | Transaction = (),
 ) -> Payer | None:
     """Return a `Payer`, or None if the user needs no pass for any seat in the space."""
-    if not prices.is_required_somewhere(tables, user_id, want.space_id):
+    if not is_required_somewhere(tables, user_id, want.space_id):
         return None
     return Payer(tables, context, actor_id, user_id, want, leaving, pending_items)
 
@@ -153,9 +168,11 @@ def _price(tables: Tables, actor_id: str, user_id: str, want: BookSeat) -> Dues:
     return _chargeable(tables, dues, actor_id, user_id, want)
 
 
-def _chargeable(tables: Tables, dues: Dues, actor_id: str, user_id: str, want: BookSeat) -> Dues:
+def _chargeable(
+    tables: Tables, dues: Dues, actor_id: str, user_id: str, want: BookSeat, replaced: Dues = ()
+) -> Dues:
     stored = tables.bookings.by_id.get(want.booking_id)
-    return without_free_time(tables, dues, actor_id, user_id, stored)
+    return without_free_time(tables, dues, actor_id, user_id, want.seat_id, stored, replaced)
 
 
 def _pay(transaction: Transaction, booking_id: str, user_id: str, dues: Dues) -> Shortfall | None:
@@ -256,7 +273,7 @@ def charge_change(
         charge_replay.charge_change(tables, context, before, want, waits=waits)
     elif want is None:
         charge(tables, context, *bills.after_decline(bills.payment_of(tables, before)))
-    elif before.id in tables.passes.payments or prices.is_required_somewhere(
+    elif before.id in tables.passes.payments or is_required_somewhere(
         tables, before.user_id, want.space_id if isinstance(want, BookSeat) else before.space_id
     ):
         charge(tables, context, *bills.after_change(tables, context, actor_id, before, want, waits=waits))

@@ -36,13 +36,17 @@ class _Draw(NamedTuple):
     paid: Paid
 
 
-def debts_of(tables: Tables, account: PassAccount) -> Debts:
-    """Return what will become of an account's advances."""
+def debts_of(tables: Tables, account: PassAccount, member_id: str = "") -> Debts:
+    """Return what will become of an account's advances.
+
+    With `member_id`, only that member's coming refunds count. A member's own balance asks so, because its cost
+    must not depend on what colleagues have booked.
+    """
     advanced = Counter({advance.day: advance.amount for advance in account.advances})
     debts = _split(tables, account, advanced)
     if not debts.not_covered:
         return debts
-    refunds = _coming_refunds(tables, account) & advanced
+    refunds = _coming_refunds(tables, account, member_id) & advanced
     promised, not_covered = _split(tables, account, advanced - refunds)
     return Debts(promised + refunds, not_covered)
 
@@ -90,9 +94,10 @@ def _will_be_freed(tables: Tables, key: AccountKey, day: int) -> bool:
     )
 
 
-def _coming_refunds(tables: Tables, account: PassAccount) -> Counter[int]:
+def _coming_refunds(tables: Tables, account: PassAccount, member_id: str) -> Counter[int]:
     """Return, by date, what bookings have drawn on the account that will be refunded."""
-    return _by_date(chain(_waived(tables, account), _held(tables, account)))
+    held = () if member_id else _held(tables, account)
+    return _by_date(chain(_waived(tables, account, member_id), held))
 
 
 def _by_date(draws: Iterable[_Draw]) -> Counter[int]:
@@ -106,15 +111,16 @@ def _by_date(draws: Iterable[_Draw]) -> Counter[int]:
     return amounts
 
 
-def _waived(tables: Tables, account: PassAccount) -> Iterator[_Draw]:
+def _waived(tables: Tables, account: PassAccount, member_id: str) -> Iterator[_Draw]:
     """Yield the draws on the account that their booking's start will refund."""
-    passes, user_id = tables.passes, account.key.user_id
-    is_leaving = user_id in tables.departures.by_user  # Others' bookings may then be refunded too.
+    passes, user_id = tables.passes, account.key.user_id or member_id
+    is_leaving = tables.departures.last_day_of(account.key.user_id)  # Receivers may then take debts over.
     candidates = passes.payments_of.get(user_id, {}) if user_id and not is_leaving else passes.payments
     verdicts: dict[tuple[str, str, str], bool] = {}
     for booking_id in tables.bookings.to_reprice.keys() & candidates.keys():
         booking = tables.bookings.by_id[booking_id]
-        seat = booking.user_id, booking.space_id, booking.seat_id
+        is_holder = booking.user_id in tables.assignments.by_user  # A fixed desk's price depends on the time.
+        seat = booking.user_id, booking.space_id, booking.id if is_holder else booking.seat_id
         for draw in _draws(tables, account, booking_id) if booking.status in LIVE else ():
             if seat not in verdicts:
                 verdicts[seat] = is_waived(tables, booking)

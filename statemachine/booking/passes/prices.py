@@ -6,16 +6,16 @@ pays for their own booking, even if another user makes it.
 """
 
 from collections.abc import Iterable, Iterator
-from functools import cached_property, lru_cache
+from functools import lru_cache
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
-from deskraft.statemachine.booking.passes.dues import Dues
+from deskraft.statemachine.booking.passes.dues import Dues, difference
 from deskraft.statemachine.booking.passes.model import Due
 from deskraft.statemachine.booking.passes.replacements import without_free_time
-from deskraft.statemachine.booking.passes.units import UNITS, Unit, desk_unit, is_per_date
+from deskraft.statemachine.booking.passes.tariff import Tariff
+from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, day_start, offset_at
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Offsets
@@ -23,58 +23,6 @@ from deskraft.statemachine.store.tables import Tables
 
 _FIRST_MONDAY = 4  # 1970-01-05, in days since the Unix epoch.
 _CLOCK_CHANGE_CELLS = 12
-
-
-def is_required_somewhere(tables: Tables, user_id: str, space_id: str) -> bool:
-    """Return whether a user needs passes for at least one seat of a space."""
-    policy, rules = policies.policy_for(tables, user_id, space_id), tables.spaces.rules.get(space_id)
-    return (
-        (policy is not None and policy.passes_required)
-        or (rules is not None and bool(rules.zones) and any(zone.passes_required for zone in rules.zones))
-    ) and not (not user_id or user_id in NOBODY or policies.is_administrator(tables, user_id))
-
-
-class Tariff:
-    """Determines, for one user and space, which seats require passes and in which unit.
-
-    `changing` is a booking that is being changed. It keeps the unit in which it was paid, whatever the policy says now.
-    """
-
-    def __init__(self, tables: Tables, user_id: str, space_id: str, changing: Booking | None = None) -> None:
-        self._tables, self._space_id = tables, space_id
-        self._user_id = user_id
-        self._changing = changing
-        self.everywhere = False
-        self._zones: set[str] = set()
-        if is_required_somewhere(tables, user_id, space_id):
-            policy, rules = policies.policy_for(tables, user_id, space_id), tables.spaces.rules.get(space_id)
-            self.everywhere = policy is not None and policy.passes_required
-            self._zones = {zone.zone for zone in (rules.zones if rules else ()) if zone.passes_required}
-
-    @cached_property
-    def _desk_unit(self) -> Unit:
-        payment = self._tables.passes.payments.get(self._changing.id) if self._changing else None
-        if payment is not None:
-            for due in payment.dues + payment.approved_dues:
-                if due.space_id == self._space_id and UNITS[due.unit].seat_kind == "desk":
-                    return desk_unit(by_hour=payment.by_hour)
-        policy = policies.policy_for(self._tables, self._user_id, self._space_id)
-        return desk_unit(by_hour=policy is not None and policy.desks_by_hour)
-
-    @property
-    def varies(self) -> bool:
-        """Whether passes are required in some zones but not in the whole space."""
-        return bool(self._zones) and not self.everywhere
-
-    def unit_of(self, seat_id: str) -> Unit | None:
-        """Return the pass unit in which a seat is paid, or None if the seat is free of charge."""
-        if not (self.everywhere or policies.zone_name(self._tables, self._space_id, seat_id) in self._zones):
-            return None
-        return self.unit_if_charged(seat_id)
-
-    def unit_if_charged(self, seat_id: str) -> Unit:
-        """Return the unit that pays for a seat where passes are required."""
-        return "room_hour" if self._tables.spaces.is_room(self._space_id, seat_id) else self._desk_unit
 
 
 def cheapest_first(tables: Tables, user_id: str, space_id: str, seat_ids: Iterable[str]) -> Iterator[str]:
@@ -107,7 +55,15 @@ def of_booking(tables: Tables, booking: Booking) -> Dues:
     """Return what a stored booking would cost its owner today, in the unit in which it was paid, if any."""
     unit = Tariff(tables, booking.user_id, booking.space_id, booking).unit_of(booking.seat_id)
     dues = price(tables, unit, request_for(booking))
-    return without_free_time(tables, dues, booking.user_id, booking.user_id, booking)
+    return without_free_time(tables, dues, booking.user_id, booking.user_id, booking.seat_id, booking)
+
+
+def paid_by_fixed_desk(tables: Tables, booking: Booking) -> Dues:
+    """Return the time of a stored booking that would cost passes, if its owner's fixed desks did not pay."""
+    if booking.user_id not in tables.assignments.by_user or tables.version < gates.FIXED_DESK_PAYS:
+        return ()
+    unit = Tariff(tables, booking.user_id, booking.space_id, booking).unit_of(booking.seat_id)
+    return difference(price(tables, unit, request_for(booking)), of_booking(tables, booking))
 
 
 def request_for(booking: Booking) -> BookSeat:

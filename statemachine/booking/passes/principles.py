@@ -15,9 +15,10 @@ from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.lost_time import Ranges
 from deskraft.statemachine.booking.passes import prices
-from deskraft.statemachine.booking.passes.dues import Dues, difference, outside, union, within
-from deskraft.statemachine.booking.passes.model import Payment
-from deskraft.statemachine.booking.passes.replacements import without_free_time
+from deskraft.statemachine.booking.passes.dues import Dues, difference, intersection, outside, union, within
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Payment
+from deskraft.statemachine.booking.passes.replacements import without_free_time, without_own_desk
+from deskraft.statemachine.booking.passes.tariff import Tariff
 from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.limits import STAFF_UNDO_MS
 from deskraft.statemachine.record import CELL_MS
@@ -124,13 +125,18 @@ def change_costs_what_it_adds(
 
     Time that the booking already holds keeps its price, even if it was booked before passes were required. Past slots add no cost.
     On a replacement for an unusable seat, time that was free stays free, whatever the new seat costs.
+    A move to the holder's own fixed desk is refunded, and a move away from it is charged.
     """
-    tariff = prices.Tariff(tables, before.user_id, want.space_id, before)
+    tariff = Tariff(tables, before.user_id, want.space_id, before)
     unit = tariff.unit_of(want.seat_id)
     retained: Dues = ()
     is_continued = before.id in tables.bookings.continuations
     began = tables.bookings.stay_start(before) if is_continued else want.start_cell
-    added = without_free_time(tables, prices.price(tables, unit, want), actor_id, before.user_id, before)
+    full = prices.price(tables, unit, want)
+    added = without_free_time(tables, full, actor_id, before.user_id, want.seat_id, before)
+    is_holder = before.user_id in tables.assignments.by_user and tables.version >= gates.FIXED_DESK_PAYS
+    is_prepaid = any(paid.account_number == PAID_ELSEWHERE for paid in payment.paid)
+    refunded = difference(full, added) if is_holder and not is_prepaid else ()
     held_places = [(before, payment.dues)]
     approved = approved_booking(tables, before)
     if approved is not None:
@@ -138,7 +144,10 @@ def change_costs_what_it_adds(
     for booking, dues in held_places:
         if booking.space_id == want.space_id and tariff.unit_of(booking.seat_id) == unit:
             retained += within(dues, began, policies.range_of(want)[1])
-            added = outside(added, booking.start_cell, booking.end_cell)
+            left_behind = (
+                _on_own_desk(tables, added, full, booking) if is_holder and not is_replacement else ()
+            )
+            added = outside(added, booking.start_cell, booking.end_cell) + left_behind
             if (
                 unit is not None
                 and is_per_date(unit)
@@ -150,15 +159,24 @@ def change_costs_what_it_adds(
             added = _free_time_stays_free(tables, added, want, booking, dues_there)
     if before.start_cell * CELL_MS <= now_ms:
         added = within(added, lost_time.slot_start(tables, before, now_ms))
-    return union(retained, added)
+    return union(difference(retained, refunded), added)
+
+
+def _on_own_desk(tables: Tables, added: Dues, full: Dues, booking: Booking) -> Dues:
+    """Return the part of `added` that the booking holds on its owner's fixed desk. No other seat keeps it free."""
+    own = difference(full, without_own_desk(tables, full, booking.user_id, booking.seat_id))
+    return within(intersection(added, own), booking.start_cell, booking.end_cell)
 
 
 def _replaces_fixed_desk(tables: Tables, want: BookSeat, booking: Booking, unit: Unit) -> bool:
-    """Return whether a booking is free only during an outage, and so makes no whole date free."""
+    """Return whether a booking is free only because of a fixed desk, and so makes no whole date free."""
     if booking.user_id not in tables.assignments.by_user or tables.version < gates.FREE_DESK_FOR_HOLDER:
         return False
     held_time = prices.dated(tables, unit, want, booking.start_cell, booking.end_cell)
-    return without_free_time(tables, held_time, booking.user_id, booking.user_id, booking) != held_time
+    return (
+        without_free_time(tables, held_time, booking.user_id, booking.user_id, booking.seat_id, booking)
+        != held_time
+    )
 
 
 def _free_time_stays_free(tables: Tables, added: Dues, want: BookSeat, booking: Booking, dues: Dues) -> Dues:

@@ -215,6 +215,8 @@ def _serve_credited(tables: Tables, context: ApplyContext, lines: list[LedgerLin
 
 
 def _serve_accounts(tables: Tables, context: ApplyContext, keys: list[AccountKey]) -> None:
+    """Retry the holders' waitlist entries. Unpaid bookings go first, and their round then retries the entries."""
+    keys = [key for key in keys if not tables.rounds.is_running(key.user_id, key.group_id)]
     user_ids = [key.user_id for key in keys]
     group_ids = [key.group_id for key in keys if key.group_id]
     serve_holders(tables, context, user_ids, group_ids)

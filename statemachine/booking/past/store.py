@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
 from deskraft.statemachine.accounts.users.model import ERASED, AccountStatus, User
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.past.model import (
     NO_PRICING,
     GroupPricing,
@@ -43,6 +44,7 @@ class Replaced:
         self.spaces: dict[str, Space] = {}
         self.rules: dict[str, SpaceRules | None] = {}
         self.seats: dict[tuple[str, str], SeatDetails | None] = {}
+        self.desks: dict[str, Assignment | None] = {}
 
     @property
     def has_records(self) -> bool:
@@ -55,6 +57,7 @@ class Replaced:
             or self.spaces
             or self.rules
             or self.seats
+            or self.desks
         )
 
     def clear(self) -> None:
@@ -67,6 +70,7 @@ class Replaced:
             self.spaces,
             self.rules,
             self.seats,
+            self.desks,
         ):
             records.clear()
 

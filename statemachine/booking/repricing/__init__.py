@@ -1,6 +1,9 @@
-"""Prices a booking again when it begins, if its owner's flat rate has begun or ended since it was made.
+"""Prices a coming booking again when its owner's flat rate or fixed desk begins or ends.
 
-A change that may begin or end flat rates starts a *review*, which marks the coming bookings that the change
-concerns (`reviews.py`). A marked booking has a timer at its start, which settles its new price (`rules.py`).
-So a flat rate that is taken back before then costs nothing, and other bookings need no timer.
+    reviews.py   a *review* follows such a change, and marks the coming bookings that the change concerns
+    rounds.py    a *round* refunds marked bookings, and pays for them as far as the passes reach
+    marks.py     starts a round whenever a marked booking may have become payable
+    rules.py     the new price, and the timer that charges on credit what is unpaid at the booking's start
+
+A settled booking loses its mark. Other changes of the rules, such as requiring passes, mark nothing.
 """

@@ -1,4 +1,4 @@
-"""Marks the coming bookings whose owner's flat rate has begun or ended, within the work budget.
+"""Marks the coming bookings whose owner's flat rate or fixed desk has changed, within the work budget.
 
 A review runs from the newest booking to the oldest. If the archive removes bookings between two log entries,
 some are examined twice, and none is missed.
@@ -8,12 +8,19 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking.assignments.days import reach_of
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.passes.replacements import lost_cells, own_cells
 from deskraft.statemachine.booking.past import flat_rates
 from deskraft.statemachine.booking.past.recording import ROW_WORK, terms_with
 from deskraft.statemachine.booking.past.store import pricing_of
+from deskraft.statemachine.booking.repricing import marks
 from deskraft.statemachine.booking.repricing.model import FlatRateReview
+from deskraft.statemachine.booking.repricing.rules import end_excuses
 from deskraft.statemachine.budget import allow_upkeep
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import timer_handler
@@ -30,10 +37,51 @@ def begin(tables: Tables, context: ApplyContext) -> None:
 
 
 def start(tables: Tables, context: ApplyContext) -> None:
-    """Review the terms and the pricings that this log entry has replaced."""
+    """Review the terms, the pricings and the fixed desks that this log entry has replaced."""
     allow_upkeep(context, tables.version)
     for review in _reviews_of_entry(tables):
         _advance(tables, context, review)
+    if tables.version >= gates.FIXED_DESK_PAYS:
+        for desk in _changed_desks(tables):
+            _review_desk(tables, context, desk)
+    for user_id in _unblocked_or_regrouped(tables):
+        marks.start_round(tables, user_id)
+        if tables.bookings.excused and not has_left(tables, user_id):
+            end_excuses(tables, user_id)
+
+
+def _unblocked_or_regrouped(tables: Tables) -> Iterator[str]:
+    replaced = tables.past.replaced
+    for user_id, before in replaced.statuses.items():
+        is_unblocked = before is not None and before.blocked_at_ms and not has_left(tables, user_id)
+        if is_unblocked or (before.groups if before else ()) != tables.accounts.groups_of(user_id):
+            yield user_id
+    yield from (user_id for user_id, was_deactivated in replaced.deactivated.items() if was_deactivated)
+
+
+def _changed_desks(tables: Tables) -> Iterator[Assignment]:
+    """Yield each holder's fixed desk that this entry has changed or put out of service, as it was before."""
+    store, replaced = tables.assignments, tables.past.replaced
+    for desk_id, before in replaced.desks.items():
+        after = store.by_id.get(desk_id)
+        if before is not None:
+            yield before
+        if after is not None and (before is None or before.user_id != after.user_id):
+            yield after
+    for seat, earlier in replaced.seats.items() if store.by_id else ():
+        details = tables.spaces.details_of(*seat)
+        if details is not None and details.outages != (earlier.outages if earlier else ()):
+            yield from store.reaching(*seat, tables.now_ms // CELL_MS)
+
+
+def _review_desk(tables: Tables, context: ApplyContext, desk: Assignment) -> None:
+    """Start the review of a fixed desk. An unfinished one begins again, so that a holder cannot pile them up."""
+    tables.meter.charge(ROW_WORK)
+    booking_ids = tables.bookings.by_user.get(desk.user_id)
+    if booking_ids and reach_of(desk) * CELL_MS > tables.now_ms:
+        review = tables.reviews.by_desk.get((desk.user_id, desk.id))
+        review = review or replace(_new_review(tables, 0), user_id=desk.user_id, desk=desk)
+        _advance(tables, context, replace(review, unchecked=len(booking_ids)))
 
 
 def _reviews_of_entry(tables: Tables) -> Iterator[FlatRateReview]:
@@ -77,9 +125,13 @@ def _advance(tables: Tables, context: ApplyContext, review: FlatRateReview) -> N
         context.work += STEP + len(bookings.by_id) // 2_000  # Finding a position walks the pages of `ids`.
         for booking in map(bookings.by_id.__getitem__, ids):
             if _is_coming(tables, review, booking) and _has_changed(tables, review, booking):
+                if tables.version >= gates.PRICE_SETTLED_EARLY:
+                    bookings.marked.charge_change()
                 bookings.mark_for_repricing(booking)
         unchecked = first
     tables.reviews.put(replace(review, unchecked=unchecked, due_ms=context.now_ms))
+    if not unchecked:
+        marks.start_round(tables, review.user_id)
 
 
 def _is_coming(tables: Tables, review: FlatRateReview, booking: Booking) -> bool:
@@ -93,6 +145,8 @@ def _is_coming(tables: Tables, review: FlatRateReview, booking: Booking) -> bool
 
 
 def _has_changed(tables: Tables, review: FlatRateReview, booking: Booking) -> bool:
+    if review.desk is not None:
+        return _has_desk_changed(tables, review.desk, booking)
     user_id, space_id = booking.user_id, booking.space_id
     terms, pricing = flat_rates.present_settings(tables, user_id, space_id)
     is_flat = flat_rates.source_of(terms, space_id, pricing) is not None
@@ -109,3 +163,20 @@ def _has_changed(tables: Tables, review: FlatRateReview, booking: Booking) -> bo
     tables.meter.charge(ROW_WORK)
     sources = (flat_rates.source_of(terms, space_id, pricing) for terms, pricing in earlier)
     return any((source is not None) != is_flat for source in sources)
+
+
+def _has_desk_changed(tables: Tables, earlier: Assignment, booking: Booking) -> bool:
+    """Return whether a fixed desk has ceased to pay for some of the booking, or now pays in place of passes."""
+    if tables.spaces.is_room(booking.space_id, booking.seat_id):
+        return False
+
+    def paid_cells(desk: Assignment | None) -> int:
+        if desk is None or desk.user_id != booking.user_id:
+            return 0
+        cells = booking.start_cell, booking.end_cell
+        own = own_cells(tables, desk, booking.space_id, booking.seat_id, *cells)
+        return own | lost_cells(tables, desk, *cells)
+
+    tables.meter.charge(ROW_WORK)
+    present = paid_cells(tables.assignments.by_id.get(earlier.id))
+    return bool(paid_cells(earlier) & ~present or (present and booking.id in tables.passes.payments))

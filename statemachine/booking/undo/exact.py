@@ -15,6 +15,7 @@ from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, Seat
 from deskraft.statemachine.booking.decision import Violation
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.passes.charging import shortfall_violation
+from deskraft.statemachine.booking.repricing import marks
 from deskraft.statemachine.booking.rooms import notices
 from deskraft.statemachine.booking.rooms.limits import check_capacity
 from deskraft.statemachine.booking.undo import quotas, recording
@@ -172,5 +173,6 @@ def _reinstate(
         placement.request_approval(tables, context, booking, request)
     if record.check_in is not None:
         tables.check_ins.put_expected(record.check_in)
+    marks.follow_undo(tables, booking)
     context.record(event)
     return booking

@@ -37,6 +37,7 @@ _SNAPSHOT_ORDER = """
     past_terms terms_since past_terms_swept past_pricings past_openings past_seats spaces_created
     to_reprice flat_rate_reviews past_zones
     replaced_openings withdrawn_desks series_templates
+    payment_rounds excused_bookings lockouts
 """
 
 # A table that is not imported, or that the order omits, fails here, so that no snapshot can lack it.

@@ -1,7 +1,8 @@
 """The snapshot tables of passes and their ledger."""
 
+from deskraft.statemachine.accounts.departures.model import Lockout
 from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
-from deskraft.statemachine.booking.repricing.model import FlatRateReview
+from deskraft.statemachine.booking.repricing.model import FlatRateReview, PaymentRound
 from deskraft.statemachine.snapshot.frames import require
 from deskraft.statemachine.snapshot.personal_data import DERIVED, NOT_PERSONAL, Erasure, PersonalData
 from deskraft.statemachine.snapshot.tables.registry import table
@@ -83,3 +84,31 @@ def _load_mark(tables: Tables, booking_id: str) -> None:
 def _load_review(tables: Tables, review: FlatRateReview) -> None:
     require(review.number >= tables.reviews.next_number, "reviews of flat rates out of order")
     tables.reviews.put(review)
+
+
+@table(
+    "payment_rounds",
+    PaymentRound,
+    lambda tables, _: listed(tables.rounds.by_name.values()),
+    PersonalData("passes that may pay for earlier bookings, for some minutes", Erasure.EXPIRES, DERIVED),
+)
+def _load_round(tables: Tables, payment_round: PaymentRound) -> None:
+    require(payment_round.name not in tables.rounds.by_name, "duplicate round of payments")
+    tables.rounds.put(payment_round)
+
+
+@table("excused_bookings", str, lambda tables, _: listed(tables.bookings.excused), NOT_PERSONAL)
+def _load_excused(tables: Tables, booking_id: str) -> None:
+    require(booking_id in tables.bookings.by_id, "excuse for an unknown booking")
+    tables.bookings.excused[booking_id] = None
+
+
+@table(
+    "lockouts",
+    Lockout,
+    lambda tables, _: listed(tables.departures.lockouts.values()),
+    PersonalData("a block that has just been lifted, for some seconds", Erasure.EXPIRES, DERIVED),
+)
+def _load_lockout(tables: Tables, lockout: Lockout) -> None:
+    require(lockout.user_id not in tables.departures.lockouts, "duplicate lockout")
+    tables.departures.put_lockout(lockout)

@@ -4,7 +4,8 @@
 |---|---|
 | `office` | the coworking: its set-up, its clock, its public reads and what staff remember |
 | `actions` | what members and staff do |
-| `paid_once`, `one_truth`, `repeating` | the three properties |
+| `paid_once`, `what_is_left`, `one_truth`, `repeating` | the properties |
+| `terms` | the fixed desks and blocks that each date had |
 | `one_date` | a change of one date of a series stays on that date |
 | `pending_changes`, `waiting` | the actions and properties of pending changes, and of the waitlist |
 | `runs` | turns a seed into steps, plays them, and shrinks a failing run |

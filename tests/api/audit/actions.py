@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from tests.api.audit import one_date, repeating
+from tests.api.audit import one_date, repeating, what_is_left
 from tests.api.audit.office import (
     ADMIN,
     CLUB,
@@ -59,9 +59,10 @@ def _user(office, login):
 def _send_for(office, random, path, body):
     """Send a request as a member, or sometimes as staff for that member."""
     login = _person(office, random)
-    if office.is_blocked(login) or random.random() < 0.2:
-        return office.send("POST", path, body | {"user_id": office.ids[login]})
-    return office.send("POST", path, body, login)
+    with what_is_left.covered(office, login):
+        if office.is_blocked(login) or random.random() < 0.2:
+            return office.send("POST", path, body | {"user_id": office.ids[login]})
+        return office.send("POST", path, body, login)
 
 
 def _some(random, items):
@@ -265,6 +266,27 @@ def change_fixed_desk(office, random):
             ("DELETE", path),
         )
         office.send(*random.choice(requests))
+
+
+@action(2)
+def rent_booked_desk(office, random):
+    for login, booking in _some(
+        random, [pair for pair in office.live_bookings() if pair[1]["seat_id"] != ROOM]
+    ):
+        desk = {"seat_id": booking["seat_id"], "user_id": office.ids[login], "from": str(date_of(booking))}
+        office.change(
+            "POST", "spaces/hq/assignments", desk | {"until": str(date_of(booking) + 9 * DAY)}, "keep"
+        )
+
+
+@action(2)
+def book_day_that_was_given_away(office, random):
+    for desk in _some(random, office.fixed_desks()):
+        for day in [each for each in office.coming_dates() if is_assigned(desk, each)][:1]:
+            office.send("POST", f"spaces/hq/assignments/{desk['id']}/release", {"first": str(day)})
+            seat_id = random.choice((desk["seat_id"], desk["seat_id"], *DESKS))
+            place = _place(office, random) | {"seat_id": seat_id, "starts_at": at(day, 13).isoformat()}
+            office.send("POST", "bookings", place | {"user_id": desk["user_id"]})
 
 
 @action(2)

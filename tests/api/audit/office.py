@@ -17,6 +17,7 @@ FIRST_DAY = date(2027, 1, 11)
 HORIZON = FIRST_DAY + timedelta(300)  # Nothing is booked or sold for a later date.
 SPACE = "admin/spaces/hq"
 LIVE = ("confirmed", "requested")
+ROUNDING = 0.02  # The API rounds hours to two decimals.
 DAY, HOUR = timedelta(days=1), timedelta(hours=1)
 
 
@@ -58,6 +59,7 @@ class Office:
         self.files = []  # The files that were imported, oldest first.
         self.givers = {}  # By a booking's id, the people who handed it over.
         self.of_deleted = []  # Deleted people, with the begun bookings that had been handed over to them.
+        self.unpaid = {}  # What each booking had paid, if it lacked passes at the last look before its start.
         self.disrupted = defaultdict(set)  # By date, the seats that were closed or out of service.
         self._open()
 

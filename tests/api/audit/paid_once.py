@@ -1,4 +1,4 @@
-"""Paid once: used time is charged or lies in a flat rate, the books add up, and a finished month stays.
+"""Paid once: passes, a flat rate or a fixed desk pay for used time, the books add up, and a month stays.
 
 The exceptions are those of `docs/user/owner.en.md` and `docs/integrating/passes.md`.
 """
@@ -16,6 +16,7 @@ from tests.api.audit.office import (
     HOUR,
     PEOPLE,
     ROOM,
+    ROUNDING,
     WEEKDAYS,
     at,
     date_of,
@@ -23,9 +24,9 @@ from tests.api.audit.office import (
     is_assigned,
     span_of,
 )
+from tests.api.audit.terms import Terms
 
 SALES = ("pack", "plan", "correction", "imported", "not_covered")
-ROUNDING = 0.02  # The API rounds hours to two decimals.
 
 
 class PaidOnce:
@@ -38,6 +39,7 @@ class PaidOnce:
         self.blocked = defaultdict(set)
         self.holders = defaultdict(set)
         self.fixed_desks = []  # Every form that a fixed desk has had, also one that ended before it began.
+        self.terms = Terms(office)
         self.was_in_company = set()
         self.observed_on = FIRST_DAY
         self.leavers = {}  # The last days of the people whose seven days are running.
@@ -51,6 +53,7 @@ class PaidOnce:
         office = self.office
         dates = _dates(self.observed_on, office.today)
         self.observed_on = office.today
+        self.terms.observe(dates)
         for day, login in product(dates, office.people):
             self.flat[day, login].add(office.books_without_passes(login))
             self.blocked[day, login].add(office.is_blocked(login))
@@ -154,12 +157,18 @@ class PaidOnce:
         if flat == {True} and self.blocked[day, login] == {False} and not office.is_gone_on(login, day):
             office.reached["used time lies in a flat rate"] += 1
             return 0, full if office.excuses("a company's hours stay with a booking", stays_paid) else 0
+        is_desk = unit != "room_hour"
+        if is_desk and (most := self._most_for_free_desk(login, booking, full)) is not None:
+            return 0, full if office.excuses("a company's hours stay with a booking", stays_paid) else most
         is_excused = (
             office.excuses("a flat rate began, ended or paused that day", True in flat)
             or office.excuses("imported as paid", booking["note"] == PAID_ELSEWHERE)
             or office.excuses("shares an imported day", unit == "day" and self._has_prepaid_day(day, login))
             or office.excuses("lost time", booking["seat_id"] in office.disrupted.get(day, ()))
             or office.excuses("a replacement", self._is_replacement(day, login, booking))
+            or office.excuses(
+                "the fixed desk was kept for somebody else", is_desk and self.terms.was_desk_kept(day, login)
+            )
             or office.excuses("released or declined", booking["status"] not in ("completed", "cancelled"))
         )
         if is_excused:
@@ -167,6 +176,22 @@ class PaidOnce:
         if booking["status"] == "completed":
             return full, full
         return self._least_after_cancellation(unit, booking), full
+
+    def _most_for_free_desk(self, login, booking, full):
+        """Return the most that a desk may cost if a fixed desk or a block frees it, and otherwise None."""
+        office, terms = self.office, self.terms
+        is_own, block = terms.on_own_desk(login, booking), terms.block_around(login, booking)
+        if is_own == {True}:
+            office.reached["a fixed desk pays for a booking"] += 1
+            return 0
+        if office.excuses("a fixed desk began or ended that day", True in is_own):
+            return full
+        if office.excuses("locked out by a last day", block and block.last_day and block.until):
+            return 0 if str(date_of(booking)) > block.last_day else full
+        is_unpaid = booking["id"] in office.unpaid and terms.was_blocked_at_start(login, booking)
+        if office.excuses("unpaid, and blocked at its start", is_unpaid):
+            return office.unpaid[booking["id"]] if block else full
+        return None
 
     def _has_prepaid_day(self, day, login):
         """One desk day pays for all of a person's desks on a date, also if it was imported as paid."""

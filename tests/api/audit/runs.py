@@ -6,6 +6,7 @@ from random import Random
 from typing import NamedTuple
 
 from tests.api.audit import pending_changes  # noqa: F401  # The module registers its actions.
+from tests.api.audit import what_is_left
 from tests.api.audit.actions import ACTIONS
 from tests.api.audit.office import DAY, FIRST_DAY, WEEKDAYS, Office, at
 from tests.api.audit.one_truth import OneTruth
@@ -56,6 +57,7 @@ def play(seed, steps=None, until=lambda office: False):
                 books.observe()
                 books.check()
                 waiting.check()
+                what_is_left.check(office)
                 screens.check(Random(step.seed))
             if until(office):
                 return office
@@ -70,6 +72,7 @@ def _pass_time(office, books, moment):
     office.go_to(moment)
     books.observe()
     books.check_dates(first)
+    what_is_left.check(office)
 
 
 def shrink(seed, check):

@@ -8,7 +8,8 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.users import rules as user_rules
 from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.moves import relocation
-from deskraft.statemachine.booking.passes import bills, plans, prices, settlement, transaction
+from deskraft.statemachine.booking.passes import bills, plans, settlement, transaction
+from deskraft.statemachine.booking.passes.tariff import Tariff
 from deskraft.statemachine.booking.undo import retaking
 from deskraft.statemachine.booking.waitlist import promotion
 from deskraft.statemachine.context import ApplyContext
@@ -76,7 +77,7 @@ def nothing(*_, **__):
     return None
 
 
-def price_by_todays_policy(tariff, tables, user_id, space_id, _=None, right=prices.Tariff.__init__):
+def price_by_todays_policy(tariff, tables, user_id, space_id, _=None, right=Tariff.__init__):
     right(tariff, tables, user_id, space_id)
 
 
@@ -105,7 +106,7 @@ def test_scripted_sequence_passes_without_an_injected_bug(feature):
         (DeskHours, decision, "payer_for", nothing, "race-differs"),
         (DeskHours, promotion, "payer_for", nothing, "promoted-unpaid"),
         (DeskHours, relocation, "charge_change", nothing, "hours-differ"),
-        (DeskHours, prices.Tariff, "__init__", price_by_todays_policy, "cost-differs"),
+        (DeskHours, Tariff, "__init__", price_by_todays_policy, "cost-differs"),
         (DeskHours, retaking, "take_back", lambda _, __, refund, ___: refund, "hours-differ"),
         (DeskHours, bills, "_charged_until", lambda *_, **__: 0, "hours-differ"),
         (DeskHours, settlement, "never_pay_twice", lambda _, payment: (payment, []), "cost-differs"),

@@ -354,7 +354,8 @@ def _balances(balances: Iterable[BalanceView]) -> Table:
         expiring = ", ".join(_ending(lot) for lot in balance.lots if lot.expires_on or lot.valid_until)
         drawn = f"{balance.drawn_ahead:g} booked in later months" if balance.drawn_ahead else ""
         not_covered = f"{balance.not_covered:g} not covered, to be invoiced" if balance.not_covered else ""
-        expiring = "; ".join(filter(None, (expiring, _plan_text(balance), drawn, not_covered)))
+        unpaid = f"{balance.unpaid:g} booked and not paid yet" if balance.unpaid else ""
+        expiring = "; ".join(filter(None, (expiring, _plan_text(balance), drawn, not_covered, unpaid)))
         table.add_row(_whose(balance), amount_text(balance.balance, balance.unit), expiring)
     return table
 

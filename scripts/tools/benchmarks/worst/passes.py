@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.departures.model import Lockout
 from deskraft.statemachine.accounts.groups.model import RemoveGroup
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.accounts.users.rules import put_groups
@@ -27,14 +28,21 @@ from deskraft.statemachine.booking.passes.model import (
     StopPlan,
 )
 from deskraft.statemachine.booking.passes.units import UNITS, desk_unit
-from deskraft.statemachine.booking.repricing.model import FlatRateReview
+from deskraft.statemachine.booking.repricing.model import FlatRateReview, PaymentRound
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Outage, ReviseSpace, SeatDetails
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
-from deskraft.statemachine.store.timers import LOT_DUE, PRICE_DUE, REFUND_DUE, REVIEW_DUE
+from deskraft.statemachine.store.timers import (
+    LOCKOUT_DUE,
+    LOT_DUE,
+    PRICE_DUE,
+    REFUND_DUE,
+    REVIEW_DUE,
+    ROUND_DUE,
+)
 from scripts.tools.benchmarks.worst.office import (
     EMPTY_DAY,
     GENEROUS,
@@ -238,12 +246,43 @@ def _review_flat_rates(office: Office) -> None:
 
 @timer(PRICE_DUE, "free bookings begin after a flat rate's end")
 def _reprice(office: Office) -> None:
-    state, series = office.state, _drawn_series(office)
+    for item in _unpaid_series(office).items:
+        office.state.timers.set(PRICE_DUE + item.booking_id, office.now_ms)
+
+
+def _unpaid_series(office: Office) -> BookSeries:
+    series = _drawn_series(office)
     office.prepare(series, REGULAR)
     for item in series.items:
-        state.passes.drop_payment(item.booking_id)
-        state.bookings.mark_for_repricing(state.bookings.by_id[item.booking_id])
-        state.timers.set(PRICE_DUE + item.booking_id, office.now_ms)
+        office.state.passes.drop_payment(item.booking_id)
+        office.state.bookings.mark_for_repricing(office.state.bookings.by_id[item.booking_id])
+    return series
+
+
+@timer(ROUND_DUE, "new passes pay for unpaid bookings")
+def _pay_early(office: Office) -> None:
+    _unpaid_series(office)
+    office.state.rounds.put(PaymentRound(REGULAR, "", follows_refund=False, due_ms=office.now_ms))
+
+
+@timer(ROUND_DUE, "every booking is marked")
+def _try_everybody(office: Office) -> None:
+    for booking in office.state.bookings.by_id.values():
+        office.state.bookings.mark_for_repricing(booking)
+    office.state.rounds.put(PaymentRound("", "", follows_refund=False, due_ms=office.now_ms))
+
+
+@command(AdjustPasses, "for a member with unpaid bookings")
+def _sell_for_unpaid(office: Office) -> Command:
+    _unpaid_series(office)
+    return AdjustPasses((Adjustment("grant", AccountKey(REGULAR, "", "desk_hour"), Lot(60_000)),))
+
+
+@timer(LOCKOUT_DUE, "a returning leaver's desks are refunded")
+def _refund_lockout(office: Office) -> None:
+    office.prepare(_drawn_series(office), REGULAR)
+    bookings = len(office.state.bookings.by_user[REGULAR])
+    office.state.departures.put_lockout(Lockout(REGULAR, 0, limits.MAX_CELL, office.now_ms, bookings))
 
 
 @command(ReviseSpace, "records the lost time of every seat")

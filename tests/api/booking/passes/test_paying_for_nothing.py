@@ -75,14 +75,13 @@ async def book_for_alice(office, *where, **more):
     return await office.book(*where, token=office.admin, user_id=office.alice_id, **more)
 
 
-async def test_only_one_desk_from_staff_within_the_outage_and_held_days_is_free(office, unit):
+async def test_only_one_desk_within_the_outage_and_held_days_is_free(office, unit):
     desk = await break_fixed_desk(office)
     await office.post(f"{desk}/release", {"first": office.day(3)})
     await change_space(office, "/seats/B1", ROOM)
-    await office.refused(BOOKINGS, office.place(2, 10, "A2"))
     for outside in ((2, 9, "A2"), (3, 10, "A2"), (4, 13, "A2"), (2, 10, "B1")):
         await office.refused(BOOKINGS, for_alice(office, *outside), office.admin)
-    await book_for_alice(office, 2, 10, "A2", slots=4)
+    await office.book(2, 10, "A2", slots=4)
     await office.refused(BOOKINGS, for_alice(office, 2, 13, "A3"), office.admin)
     await book_for_alice(office, 2, 14, "A3")
 
@@ -135,13 +134,13 @@ async def test_front_desk_flags_the_holder_until_they_have_a_desk(office):
     assert await flagged() == ["A1"]
 
 
-async def test_email_sends_the_holder_to_the_front_desk_only_where_desks_cost_passes(office):
+async def test_email_calls_another_desk_free_only_where_desks_cost_passes(office):
     await break_fixed_desk(office)
     state = office.node.replica.state
     (event,) = (
         event for *_, event in state.feed.after((0, 0), 1000) if isinstance(event, AssignmentAffected)
     )
-    assert "Ask the front desk" in disruption_email(event, state, Reader("en")).opening
+    assert "it is free for that time" in disruption_email(event, state, Reader("en")).opening
     await office.set(group_policies=TEAM_IS_FLAT)
     assert "You can book another desk" in disruption_email(event, state, Reader("en")).opening
 

@@ -1,4 +1,4 @@
-"""A booking is priced again at its start if its owner's flat rate has begun or ended since it was made."""
+"""A booking is priced again when its owner's flat rate begins or ends."""
 
 import pytest
 
@@ -46,16 +46,15 @@ async def go_to(office, days, hour=12):
 
 
 @WAYS
-async def test_bookings_after_a_flat_rate_are_charged_as_each_begins(office, flat_rate):
+async def test_bookings_after_a_flat_rate_are_paid_at_once_or_charged_at_their_start(office, flat_rate):
     await office.grant(5, unit="desk_hour")
     await flat_rate(office, on=True)
     first, second = [await office.book(days, slots=4) for days in (2, 3)]
     assert await will_cost(office, first) is None
     await flat_rate(office, on=False)
-    assert [await will_cost(office, booking) for booking in (first, second)] == [4, 4]
-    await office.go_to(2, 10)
+    assert [await will_cost(office, booking) for booking in (first, second)] == [None, 4]
     assert await billed(office, 0, 5) == {"alice": (4, 0)}
-    assert (await will_cost(office, first), (await office.get(first))["paid"]["amount"]) == (None, 4)
+    assert (await office.get(first))["paid"]["amount"] == 4
     await office.go_to(3, 10)
     assert await billed(office, 0, 5) == {"alice": (8, 3)}
     assert await balances(office, "not_covered") == {"alice": 3}
@@ -69,20 +68,20 @@ async def test_flat_rate_refunds_what_a_stopped_plan_had_drawn(office, flat_rate
     await office.go_to(2, 10)
     await flat_rate(office, on=True)
     await office.post(f"{PASSES}/stop-plan", {"user_id": office.alice_id, "unit": "desk_hour"}, status=201)
-    assert (await will_cost(office, later), (await office.get(later))["paid"].get("not_covered")) == (0, None)
-    assert (await billed(office, 2, 9), await balances(office, "not_covered")) == ({"alice": (8, 0)}, {})
-    await office.go_to(6, 10)
+    assert (await will_cost(office, later), (await office.get(later))["paid"]) == (None, None)
     assert await billed(office, 2, 9) == await balances(office, "not_covered") == {}
     assert await billed(office, 0, 1) == {"alice": (2, 0)}
 
 
-async def test_paid_booking_keeps_its_payment_if_the_flat_rate_ends_before_it(office):
-    await office.grant(5, unit="desk_hour")
-    booking = await office.book(2, slots=4)
-    for on in True, False:
-        await by_own_limits(office, on=on)
+async def test_mistaken_flat_rate_does_not_refund_a_pass_that_has_expired(office):
+    await office.grant(4, unit="desk_hour", expires_on=office.day(0))
+    booking = await office.book(3, slots=4)
+    await office.go_to(2, 9)
+    await by_own_limits(office, on=True)
+    assert await will_cost(office, booking) == 0
+    await by_own_limits(office, on=False)
     assert await will_cost(office, booking) is None
-    await office.go_to(2, 11)
+    await office.go_to(3, 11)
     assert [line["kind"] for line in (await office.get("/api/v1/me/passes"))["ledger"]] == [
         "spent",
         "granted",
@@ -114,6 +113,7 @@ async def test_block_neither_ends_a_flat_rate_nor_hides_its_end(office, is_ended
     await office.book(2)
     assert (await office.node.post(f"{USERS}/{office.alice_id}/block", {}, office.admin)).ok
     await by_own_limits(office, on=not is_ended)
+    assert (await office.node.post(f"{USERS}/{office.alice_id}/unblock", {}, office.admin)).ok
     await go_to(office, 2)
     assert await billed(office, 0, 5) == expected
 

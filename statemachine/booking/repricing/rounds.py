@@ -1,0 +1,131 @@
+"""Settles marked bookings before their start, earliest first, within the work budget.
+
+A round never uses credit, because a pack that is sold afterwards would then pay for nothing. A booking that
+the passes cannot pay in full keeps its mark.
+"""
+
+from collections import Counter
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.addresses import has_left
+from deskraft.statemachine.accounts.departures.secrecy import outlasts_membership
+from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.start_order import EVERYBODY
+from deskraft.statemachine.booking.passes import bills, charging
+from deskraft.statemachine.booking.passes.dues import Dues, Item, amounts, difference, of_unit
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Payment
+from deskraft.statemachine.booking.passes.settlement import settle
+from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.passes.units import UNITS, Unit, is_per_date
+from deskraft.statemachine.booking.repricing.model import PaymentRound
+from deskraft.statemachine.booking.repricing.rules import coming_bill, is_drawn_on_giver
+from deskraft.statemachine.booking.waitlist.rules import serve_holders
+from deskraft.statemachine.limits import ENTRY_WORK
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import timer_handler
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import ROUND_DUE
+
+VISIT_WORK = 3  # Work units for finding the next marked booking.
+PRICE_WORK = 50  # Work units for the new price of one booking.
+
+
+def begin(tables: Tables, context: ApplyContext) -> None:
+    """Try the bookings that earlier rules have marked. An upgrade step."""
+    if tables.bookings.marked.of(EVERYBODY):
+        tables.rounds.put(PaymentRound(EVERYBODY, "", follows_refund=False, due_ms=context.now_ms))
+
+
+def fire_started(tables: Tables, context: ApplyContext) -> None:
+    """Fire the timers of the rounds that this entry has started, while the whole entry is under one allowance.
+
+    So a read after an ordinary sale or change shows its effect. Any other round waits for the next entry.
+    """
+    context.allow(ENTRY_WORK - context.work)
+    for name in list(tables.rounds.started):
+        if not context.exhausted and name in tables.rounds.by_name and tables.steps.upkeep(ROUND_DUE + name):
+            advance(tables, context, name)
+    tables.rounds.started.clear()
+
+
+@timer_handler(ROUND_DUE)
+def advance(tables: Tables, context: ApplyContext, name: str) -> None:
+    """Settle a round's next bookings. At its end, the holder's waitlist entries may use what is left."""
+    current = tables.rounds.drop(name)
+    position = max(current.after, (context.now_ms // CELL_MS + 1, ""))
+    while (following := tables.bookings.marked.next_after(current.user_id, position)) is not None:
+        position = following
+        context.work += VISIT_WORK
+        booking = tables.bookings.by_id[position[1]]
+        if booking.user_id not in NOBODY and (
+            not current.group_id or current.group_id in tables.accounts.groups_of(booking.user_id)
+        ):
+            _try_to_settle(tables, context, booking)
+        if context.exhausted:
+            if name not in tables.rounds.by_name:  # A refund may have started the round again.
+                tables.rounds.put(replace(current, due_ms=context.now_ms, after=position))
+            return
+    serve_holders(tables, context, [current.user_id], filter(None, [current.group_id]))
+
+
+def _try_to_settle(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    context.work += PRICE_WORK
+    if (bill := coming_bill(tables, booking)) is not None:
+        if bill.approved_dues or not tables.accounts.users[booking.user_id].login_key:
+            return  # A pending change is priced once it is decided.
+        if _added(tables, booking, bill) and (
+            has_left(tables, booking.user_id) or _is_after_last_day(tables, context, booking)
+        ):
+            return
+        transaction = Transaction(tables, context)
+        if settle(transaction, bill) is not None or _loses_passes(transaction):
+            return
+        transaction.commit()
+        charging.note_if_disrupted(tables, booking)
+    passes = bills.payment_of(tables, booking).paid
+    # A request may yet return to its approved seat, and a giver may yet get a last day.
+    if booking.status == "confirmed" and not any(is_drawn_on_giver(booking, paid) for paid in passes):
+        tables.bookings.marked.charge_change()
+        tables.bookings.unmark_for_repricing(booking)
+
+
+def _added(tables: Tables, booking: Booking, bill: Payment) -> Dues:
+    return difference(bill.dues, bills.payment_of(tables, booking).dues)
+
+
+def _is_after_last_day(tables: Tables, context: ApplyContext, booking: Booking) -> bool:
+    """Return whether the booking is after a last day that its owner was told, or that has passed."""
+    user_id = booking.user_id
+    return outlasts_membership(
+        tables, user_id, user_id, booking.space_id, booking.start_cell + 1, context.now_ms
+    )
+
+
+def _loses_passes(transaction: Transaction) -> bool:
+    """Return whether a refund would be lost. It then waits for the start, in case the change is taken back."""
+    now_ms = transaction.context.now_ms
+    return any(
+        paid.lot.expires_ms <= now_ms or paid.account_number == PAID_ELSEWHERE for paid in transaction.refunds
+    )
+
+
+def unpaid_of(tables: Tables, user_id: str, now_ms: int, unit: Unit) -> int:
+    """Return what the user's coming bookings have yet to pay in a unit, without desks that a last day frees."""
+    context, is_desk = ApplyContext(0, now_ms), UNITS[unit].seat_kind == "desk"
+    lacking: Counter[Item] = Counter()
+    for start_cell, booking_id in tables.bookings.marked.of(user_id):
+        booking = tables.bookings.by_id[booking_id]
+        if (
+            start_cell * CELL_MS <= now_ms
+            or tables.spaces.is_room(booking.space_id, booking.seat_id) == is_desk
+        ):
+            continue
+        if is_desk and _is_after_last_day(tables, context, booking):
+            continue
+        if (bill := coming_bill(tables, booking)) is not None:
+            lacking.update(amounts(of_unit(_added(tables, booking, bill), unit)))
+    if is_per_date(unit):
+        return sum((user_id, item.space_id, item.day) not in tables.passes.paid_days for item in lacking)
+    return lacking.total()
