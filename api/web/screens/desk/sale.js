@@ -15,9 +15,9 @@ import { grantFields } from "../passes/grant_fields.js";
 
 const PASSES = "/api/v1/admin/passes";
 
-/** Return the least amount that makes a cost affordable. Hours are sold in quarters. */
-const shortfallOf = ({ amount, balance, left = balance }) =>
-  Math.ceil(Math.round((amount - left) * 60) / 15) / 4;
+/** Return the least pack that makes a cost affordable. Unpaid bookings take it first. Hours are sold in quarters. */
+const shortfallOf = ({ amount, balance, left = balance, unpaid = 0 }) =>
+  Math.ceil(Math.round((amount + unpaid - left) * 60) / 15) / 4;
 
 async function hasOwnPlan(userId, unit) {
   const { items } = await api.get(PASSES, { user_id: userId });
@@ -27,6 +27,7 @@ async function hasOwnPlan(userId, unit) {
 export class Sale {
   fieldset = el("fieldset", { class: "desk-sale", hidden: true });
   receipt = el("p", { role: "status", data: { sold: "" }, hidden: true });
+  unpaidNote = el("p", { class: "note", data: { unpaid: "" }, hidden: true });
   /** @type {any} The member, unit, shortfall and fields of the sale on offer, or null. */
   offer = null;
   /** @type {string | null} The last grant, as JSON, if its outcome is unknown. */
@@ -45,13 +46,20 @@ export class Sale {
         shortfall,
         fields: grantFields({ unit, amount: shortfall, isBrief: true }),
       };
-      fill(this.fieldset, el("legend", { text: translate("desk.sale") }), this.offer.fields.nodes);
+      const legend = el("legend", { text: translate("desk.sale") });
+      fill(this.fieldset, legend, this.unpaidNote, this.offer.fields.nodes);
       this.fieldset.hidden = false;
     }
     // The suggested amount follows the hours, but an amount that staff have typed stays.
     const amount = find(this.fieldset, "[name=amount]");
     if (parseNumber(amount.value) === this.offer.shortfall) amount.value = shortfall;
     this.offer.shortfall = shortfall;
+    // A plan's later months may pay for the unpaid bookings.
+    this.offer.leastPlan = shortfallOf({ ...cost, unpaid: 0 });
+    this.unpaidNote.hidden = !cost.unpaid;
+    this.unpaidNote.textContent = translate("desk.sale.unpaid", {
+      amount: amountText(cost.unpaid ?? 0, unit),
+    });
   }
 
   withdraw() {
@@ -62,10 +70,11 @@ export class Sale {
   /** Grant the passes on offer to `person`, if any. Throws a ValidationError if they would not pay for `place`. */
   async complete(person, place) {
     if (!this.offer || this.offer.userId !== person.id) return;
-    const { unit, shortfall, fields } = this.offer;
+    const { unit, shortfall, leastPlan, fields } = this.offer;
     const body = { ...fields.read(), user_id: person.id };
-    if (body.amount < shortfall)
-      throw new ValidationError(translate("desk.sale.tooFew", { amount: amountText(shortfall, unit) }));
+    const least = body.repeat ? leastPlan : shortfall;
+    if (body.amount < least)
+      throw new ValidationError(translate("desk.sale.tooFew", { amount: amountText(least, unit) }));
     const date = dateOf(place.starts_at);
     if (body.valid_until < date || body.starts_on > date)
       throw new ValidationError(translate("desk.sale.tooShort"));

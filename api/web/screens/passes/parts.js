@@ -43,7 +43,7 @@ export function planText(plan, unit) {
 }
 
 /** Format the terms of each part of a balance, and its monthly plan. */
-export function lotsText({ lots, unit, plan, drawn_ahead: drawn, not_covered: notCovered }) {
+export function lotsText({ lots, unit, plan, drawn_ahead: drawn, not_covered: notCovered, unpaid }) {
   const terms = (lot) => termsText(lot) || translate("passes.noExpiry");
   const texts = lots.map((lot) =>
     lots.length > 1 ? `${amountText(lot.amount, unit)}: ${terms(lot)}` : terms(lot),
@@ -51,6 +51,7 @@ export function lotsText({ lots, unit, plan, drawn_ahead: drawn, not_covered: no
   if (plan) texts.push(planText(plan, unit));
   if (drawn) texts.push(translate("passes.drawnAhead", { amount: amountText(drawn, unit) }));
   if (notCovered) texts.push(translate("passes.notCovered", { amount: amountText(notCovered, unit) }));
+  if (unpaid) texts.push(translate("passes.unpaid", { amount: amountText(unpaid, unit) }));
   return texts.join(" · ");
 }
 
@@ -156,12 +157,15 @@ function exemptNames(warnings) {
   ].join(", ");
 }
 
-/** Show a toast if the response to a change warns that some users book without passes, or cannot spend theirs. */
+/** Show a toast if the response to a change warns about its effect on passes. */
 export function showWarnings(response) {
   const names = exemptNames(response.warnings ?? []);
   if (names) toast(translate("passes.exempt", { names }), { kind: "warn" });
   if (response.warnings?.some((warning) => warning.code === "not-covered") && response.kind === "granted")
     toast(translate("passes.stillNotCovered"), { kind: "warn" });
+  const toPay = (response.warnings ?? []).filter((warning) => warning.code === "bookings-to-pay");
+  const amounts = toPay.map(({ amount, unit }) => amountText(amount, unit)).join(", ");
+  if (amounts) toast(translate("passes.leftToPay", { amount: amounts }), { kind: "warn" });
   const unusable = (response.warnings ?? []).filter((warning) => warning.code === "unusable-passes");
   for (const [unit, warnings] of Map.groupBy(unusable, (warning) => warning.unit)) {
     const more = warnings.length > MAX_NAMED ? "…" : "";
