@@ -5,8 +5,10 @@ from datetime import datetime
 from random import Random
 from typing import NamedTuple
 
-from tests.api.audit import pending_changes  # noqa: F401  # The module registers its actions.
-from tests.api.audit import what_is_left
+from tests.api.audit import (
+    pending_changes,  # noqa: F401  # The module registers its actions.
+    what_is_left,
+)
 from tests.api.audit.actions import ACTIONS
 from tests.api.audit.office import DAY, FIRST_DAY, WEEKDAYS, Office, at
 from tests.api.audit.one_truth import OneTruth

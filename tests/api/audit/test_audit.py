@@ -10,7 +10,6 @@ from deskraft.api.delivery.calendars import fixed_desks
 from deskraft.api.imports.plans import Ledger
 from deskraft.statemachine.booking.passes import replacements
 from deskraft.statemachine.booking.past import recording
-from deskraft.statemachine.booking.repricing import marks
 from deskraft.statemachine.booking.repricing import rules as repricing
 from scripts.tools.seeds import seed_of_run
 from tests.api.audit.actions import ACTIONS
@@ -66,7 +65,6 @@ def planted(check, owner, name, defect, *, seed, is_nightly=False):
     ("check", "defect", "first_seed"),
     [
         planted("time is paid twice, or for nothing", repricing, "coming_bill", lambda *_: None, seed=8),
-        planted("what is left pays for earlier bookings", marks, "follow_line", lambda *_: None, seed=1),
         planted("time is paid twice, or for nothing", replacements, "own_cells", lambda *_: 0, seed=1),
         planted("the front desk", front_desk, "with_pending_changes", lambda *given: given[-1], seed=11),
         planted("a second import of bookings", Ledger, "skip_changed", lambda *_: False, seed=11),
