@@ -23,6 +23,7 @@ from tests.api.support.paths import (
     PASSES,
     REQUIRED_QUERIES,
     SERIES,
+    USERS,
     WEEK,
 )
 from tests.api.support.twin_offices import Call, day, twin_of
@@ -34,6 +35,8 @@ DESKS = f"{SPACE}/assignments"
 WAITLIST = "/api/v1/waitlist"
 ALICE = {"user_id": "{alice}"}
 MONTHLY = {"repeat": "monthly", "pays_for": "own-month"}
+LIMITS = f"{USERS}/{{alice}}/limits"
+FLAT_RATE = {"space_id": "hq", "policy": {"passes_required": False}}
 # Each of these ends the session, so they come last.
 ENDINGS = (
     Call(f"POST {AUTH}/logout"),
@@ -75,6 +78,11 @@ def bookings(today, later):
         Call(f"POST {DESKS}/{{fixed_desk}}/reclaim", {"first": day(later), "last": day(later)}),
         Call(f"POST {CALENDARS}", {}, "calendar"),
     ]
+
+
+def at_flat_rate(later):
+    """Return bookings that the end of a flat rate makes payable. The plan cannot pay for the meeting."""
+    return [place(later + 10), place(later + 11, ROOM) | {"slots": 12}]
 
 
 def front_desk(later):
@@ -198,8 +206,12 @@ async def play(twin, role, *, has_dates):
         await twin.go_to(today, "09:00")
         await send(bookings(today, later) + front_desk(later))
         await send([Call(f"POST {{bobs_{later}}}/cancel", {})], "bob")  # This promotes Alice.
+        await twin.administer(LIMITS, {"policies": [FLAT_RATE]})
+        await send([Call(f"POST {BOOKINGS}", wish | ALICE) for wish in at_flat_rate(later)])
+        await twin.administer(LIMITS, {"policies": []})
         await send(reads(today, later))
-        await twin.sell_hour("dora")  # Dora could now pay for the meeting that Alice's plan has paid for.
+        # Dora can now pay for the meeting that Alice's plan has paid for.
+        await twin.administer(PASSES, {"user_id": "{dora}", "unit": "room_hour", "amount": 1})
         await send(examples("GET"))
     await twin.go_to(12, "23:00")
     await send(examples("POST", "PUT", "PATCH") + examples("DELETE") + examples("GET"))
@@ -221,3 +233,4 @@ async def test_lists_future_date_changes_no_answer_and_no_email(node, role):
         calls = bookings(0, 40) + front_desk(40) + reads(0, 40)
         assert {call.request for call in calls} <= staying.succeeded
         assert any("renews_on" in text for _, status, text in staying.seen if status == 409)
+        assert any('"unpaid":12' in text for _, _, text in staying.seen)

@@ -16,7 +16,6 @@ from tests.api.conftest import SECRET, serving
 from tests.api.fake_replica import FakeReplica
 from tests.api.support.imports import import_table
 from tests.api.support.leavers import OTHERS
-from tests.api.support.paths import PASSES
 from tests.node.transports.support.mail import smtp_settings
 
 FIRST_DAY = date(2026, 11, 23)
@@ -67,10 +66,10 @@ class Twin:
         view = await import_table(self.node, "people", f"login,status,leaving date\n{OTHERS}alice,,{cell}\n")
         assert view["lines"] == []
 
-    async def sell_hour(self, login):
-        """Sell a room hour as an administrator, whose response may differ."""
-        sale = {"user_id": self.ids[login], "unit": "room_hour", "amount": 1}
-        assert (await self.node.post(PASSES, sale, await self.node.admin())).ok
+    async def administer(self, path, body):
+        """Post as an administrator, whose response may differ."""
+        body = json.loads(self._with_ids(json.dumps(body)))
+        assert (await self.node.post(self._with_ids(path), body, await self.node.admin())).ok
 
     async def send(self, token, call):
         method, path = self._with_ids(call.request).split()
