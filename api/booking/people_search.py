@@ -11,6 +11,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.hidden_zones import zones_hidden_from
 from deskraft.api.core.views.people import person_view, searched_text
 from deskraft.api.core.views.serializers import staff_of
 from deskraft.statemachine.accounts.users.model import User
@@ -41,7 +42,8 @@ async def person(context: RequestContext, _: None) -> web.Response:
         raise ApiError("user-not-found", UNKNOWN_NAME)
     if not space_id:
         return json_response(person_view(user), context.index)
-    zones = tuple(closed_zones(state, user.id, space_id))
+    hidden = zones_hidden_from(state, context.identity().user_id, space_id)
+    zones = tuple(zone for zone in closed_zones(state, user.id, space_id) if zone not in hidden)
     return json_response(FoundPersonView(**asdict(person_view(user)), closed_zones=zones), context.index)
 
 

@@ -91,6 +91,15 @@ async def test_bot_does_not_see_the_events_that_staff_see(strict):
         assert (strict.ids["alice"] in await response.text()) == sees
 
 
+async def test_bot_does_not_learn_the_name_of_a_hidden_zone(strict):
+    rules = {"zone_rules": [{"zone": "attic", "groups": ["founders"], "hidden": True}]}
+    await expect_success(await strict.node.patch(HQ, rules, strict.tokens[ADMIN]))
+    strict.keep_state()
+    for caller, zones in (STAFF, ["attic"]), (BOT, []):
+        person = await expect_ok(await strict.send(caller, "GET /api/v1/people/alice?space_id=hq"))
+        assert person["closed_zones"] == zones
+
+
 @pytest.mark.system
 async def test_bot_is_refused_wherever_a_staff_token_is(strict):
     strict.tokens[STAFF] = await create_bot(strict.node, login="tablet", as_deputy=False)
