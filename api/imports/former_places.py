@@ -91,7 +91,7 @@ class EndedDesks:
 
     def has(self, row: Row, new: NewAssignment) -> bool:
         """Return whether the row names a fixed desk that was ended or shortened, even before it began."""
-        terms = attrgetter("space_id", "seat_id", "first_day", "weekdays")
+        terms = attrgetter("space_id", "seat_id", "first_day", "last_day", "weekdays")
         if terms(new) in map(terms, self._state.past.withdrawn_desks.of(new.user_id)):
             return True
         store = self._state.assignments

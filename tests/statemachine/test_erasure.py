@@ -126,7 +126,7 @@ def _add_rows(world: World) -> None:
         state.past.terms.add(PastTerms(1, ID, 1, 2, Terms(own=(("hq", False),))))
         state.past.terms_since[ID] = 2
     if state.version >= SINCE["WithdrawnDesk"]:
-        state.past.withdrawn_desks.add(WithdrawnDesk(1, ID, "hq", "A5", 740_000, 1, 2))
+        state.past.withdrawn_desks.add(WithdrawnDesk(1, ID, "hq", "A5", 740_000, 740_009, 1, 2))
     if state.version >= SINCE["HeldRow"]:
         state.held_rows.put(HeldRow("row", "question", 2, f"{MARK}@new.example", (ID, "bob"), (ID,)))
     state.sso.put_identity(LinkedIdentity(PROVIDER.id, f"{MARK}-subject", ID, now_ms))

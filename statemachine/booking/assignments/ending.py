@@ -62,6 +62,8 @@ def end_on(
         withdrawals.withdraw(tables, assignment)
         ended = replace(assignment, until_cell=context.now_ms // CELL_MS, revision=context.revision)
         return announce(tables, context, "ended", ended, actor_id)
+    if assignment.first_day >= tables.assignments.today(assignment.space_id, context.now_ms):
+        withdrawals.remember(tables, assignment)  # A file has these dates, and the rest may yet be withdrawn.
     released = within(assignment.released, 0, last_day)
     shortened = replace(assignment, last_day=last_day, released=released, revision=context.revision)
     tables.assignments.put(shortened)

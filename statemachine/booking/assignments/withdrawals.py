@@ -23,7 +23,7 @@ def withdraw(tables: Tables, desk: Assignment) -> None:
 
 
 def remember(tables: Tables, desk: Assignment) -> None:
-    """Store the terms of a fixed desk of which its holder keeps no record."""
+    """Store the terms of a fixed desk of which its holder may keep no record."""
     if tables.version < gates.IMPORT_TRACES or desk.user_id == ERASED:
         return
     tables.meter.charge(ROW_WORK)
@@ -35,6 +35,7 @@ def remember(tables: Tables, desk: Assignment) -> None:
             space_id=desk.space_id,
             seat_id=desk.seat_id,
             first_day=desk.first_day,
+            last_day=desk.last_day,
             weekdays=desk.weekdays,
             until_cell=tables.now_ms // CELL_MS,
         )

@@ -113,12 +113,13 @@ class PastSeat(Record, frozen=True):
 
 
 class WithdrawnDesk(Record, frozen=True):
-    """A fixed desk that its holder lost at `until_cell`, before it had a past. Only imports read it."""
+    """The terms that a fixed desk lost at `until_cell`, before it had a past. Only imports read them."""
 
     number: int
     user_id: str
     space_id: str
     seat_id: str
     first_day: int
+    last_day: int
     weekdays: int
     until_cell: int

@@ -210,7 +210,7 @@ async def test_ended_fixed_desk_is_not_given_back(office, has_first_day, last_da
         assert (await upload(office, "assignments", table))["unchanged"] == 1
 
 
-@pytest.mark.parametrize("way", ["ended", "holder left", "handed over"])
+@pytest.mark.parametrize("way", ["ended", "shortened and ended", "holder left", "handed over"])
 async def test_fixed_desk_that_never_began_is_not_given_back_or_shown(office, way):
     table = f"seat,login,from\nA1,alice,{office.day(30)}\n"
     await upload(office, "assignments", table)
@@ -225,6 +225,9 @@ async def test_fixed_desk_that_never_began_is_not_given_back_or_shown(office, wa
     else:
         if way == "handed over":
             await office.post(f"{alice}/transfer", {"to": "bob"})
+        if way == "shortened and ended":
+            shorter = {"until": office.day(40)}
+            assert (await office.node.patch(f"{DESKS}/{desk['id']}", shorter, office.admin)).ok
         assert (await office.node.delete(f"{DESKS}/{desk['id']}", office.admin)).ok
     assert skipped(await upload(office, "assignments", table)) == (0, 1)
     assert await exported_rows(office.node, "what=assignments") == []
@@ -233,6 +236,15 @@ async def test_fixed_desk_that_never_began_is_not_given_back_or_shown(office, wa
     assert skipped(await upload(office, "assignments", corrected, dry=True)) == (1, None)
     assert skipped(await upload(office, "assignments", table, answers=AGAIN)) == (1, None)
     assert (await upload(office, "assignments", table))["unchanged"] == 1
+
+
+async def test_fixed_desk_that_never_began_is_added_with_a_corrected_end(office):
+    table = f"seat,login,from,until\nA1,alice,{office.day(30)},{office.day(40)}\n"
+    await upload(office, "assignments", table)
+    (desk,) = (await office.get(DESKS, office.admin))["items"]
+    assert (await office.node.delete(f"{DESKS}/{desk['id']}", office.admin)).ok
+    corrected = table.replace(office.day(40), office.day(60))
+    assert skipped(await upload(office, "assignments", corrected)) == (1, None)
 
 
 async def test_later_period_of_an_ended_fixed_desk_is_added(office):
