@@ -3,6 +3,12 @@
 import pytest
 
 from deskraft.api.spaces.spaces import changes
+from deskraft.node.delivery.localization import Reader
+from deskraft.node.delivery.mail.content import about
+from deskraft.node.delivery.mail.meetings import meeting_email
+from deskraft.statemachine.booking.bookings.model import BookingAffected
+from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.rooms.model import AttendeeAffected
 from tests.api.conftest import expect_problem
 from tests.api.support.passes import PassOffice, change_space
 from tests.api.support.paths import BOOKINGS, HQ
@@ -136,6 +142,24 @@ async def test_closing_the_time_of_an_extension_leaves_a_running_booking(office)
     await office.post(f"{HQ}/days", hours | {"affected_token": token, "if_affected": "cancel"})
     now = await office.get(booking)
     assert (now["status"], now["ends_at"][11:16]) == ("confirmed", "12:00")
+
+
+async def test_emails_name_the_request_and_the_touched_place(office):
+    await ask_for_change(office)
+    state, reader = office.node.replica.state, Reader("en")
+
+    def last(kind):
+        return [event for *_, event in state.feed.after((0, 0), 1000) if isinstance(event, kind)][-1]
+
+    assert about(last(BookingMoved), state, reader).subject.startswith("Waiting for approval: Desk A2")
+    await touch(office, "outage", HELD, "keep")
+    # A merged alert stores only the booking's id.
+    alert = AttendeeAffected(last(BookingMoved).booking, office.alice_id, 0, "Repairs", state.now_ms)
+    for email in (
+        about(last(BookingAffected), state, reader),
+        meeting_email(alert, state, reader, state.now_ms),
+    ):
+        assert email.subject.startswith("Please check: Desk A1")
 
 
 async def shown_requests(office):
