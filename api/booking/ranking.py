@@ -130,7 +130,10 @@ class Ranking:
         self._order = orders.of(state, space, colleague_at)
         self._closed = policies.closed_zones(state, self._owner_id, space.id)
         self._spends_pass = pass_filter(state, space, start_cell, slots, purpose, now_ms)
-        self._by_zone: dict[tuple[str, bool], Drawbacks] = {}
+        # The owner's fixed desks may cost less than their neighbours.
+        fixed_desks = state.assignments.of_user(self._owner_id) if self._spends_pass else ()
+        self._own_ids = {desk.seat_id for desk in fixed_desks if desk.space_id == space.id}
+        self._by_class: dict[tuple[str, bool, str], Drawbacks] = {}
 
     def seats(self, accepts: Callable[[str], bool]) -> Iterator[tuple[Drawbacks, RankedSeat]]:
         """Yield the accepted seats, best first. `accepts` must take either only desks or only rooms.
@@ -138,7 +141,7 @@ class Ranking:
         The work is lazy, because suggestions need only the first few seats.
         """
         rules = self._state.spaces.rules.get(self._space_id)
-        if rules is None or not rules.zones:  # Then all desks have the same drawbacks, and so have all rooms.
+        if not (rules and rules.zones) and not self._own_ids:  # Then the seats all have the same drawbacks.
             drawbacks = None
             for ranked in self._by_preference():
                 if accepts(ranked.seat.id):
@@ -179,16 +182,17 @@ class Ranking:
         key = (
             policies.zone_name(state, self._space_id, seat_id),
             state.spaces.is_room(self._space_id, seat_id),
+            seat_id if seat_id in self._own_ids else "",
         )
-        if key not in self._by_zone:
-            self._by_zone[key] = Drawbacks(
+        if key not in self._by_class:
+            self._by_class[key] = Drawbacks(
                 is_closed=is_closed(
                     state, self._context, self._closed, self._want, seat_id, self._purpose.leaving
                 ),
                 spends_pass=self._spends_pass is not None and self._spends_pass(seat_id),
                 needs_approval=self._needs_approval(seat_id),
             )
-        return self._by_zone[key]
+        return self._by_class[key]
 
     def _needs_approval(self, seat_id: str) -> bool:
         """Return whether the owner's own request would need approval, so that every caller gets one order."""

@@ -145,6 +145,19 @@ async def test_administrators_plain_token_pays_no_pass_while_a_desk_is_free(node
     assert own["seat_id"] == "A2"
 
 
+@pytest.mark.parametrize("zone_rules", [[], [{"zone": "attic", "groups": ["founders"]}]])
+async def test_holder_gets_the_own_desk_that_was_given_away_before_a_paid_one(node, zone_rules):
+    admin, alice = await reserve_attic(node), await node.user()
+    await expect_ok(
+        await node.patch(HQ, {"policy": {"passes_required": True}, "zone_rules": zone_rules}, admin)
+    )
+    desks = "/api/v1/spaces/hq/assignments"
+    terms = {"seat_id": "A3", "user_id": await id_of(node, alice), "from": DAY}
+    desk = await expect_ok(await node.post(desks, terms, admin), 201)
+    await expect_success(await node.post(f"{desks}/{desk['id']}/release", {"first": DAY}, alice))
+    assert (await expect_ok(await node.post("/book", ANY, alice), 201))["seat_id"] == "A3"
+
+
 async def test_released_zone_is_open_to_any_desk(node):
     await reserve_attic(node, release_minutes=30 * 24 * 60)
     assert (await expect_ok(await node.post("/book", ANY, await node.user()), 201))["seat_id"] == "A1"
