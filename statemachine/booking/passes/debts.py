@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from deskraft.statemachine.accounts.departures.dates import is_day_used, is_held, stays_charged
 from deskraft.statemachine.booking.bookings.model import LIVE
+from deskraft.statemachine.booking.bookings.start_order import EVERYBODY
 from deskraft.statemachine.booking.passes import advances, plans
 from deskraft.statemachine.booking.passes.model import AccountKey, Paid, PassAccount
 from deskraft.statemachine.booking.passes.units import UNITS, is_per_date
@@ -113,6 +114,8 @@ def _by_date(draws: Iterable[_Draw]) -> Counter[int]:
 
 def _waived(tables: Tables, account: PassAccount, member_id: str) -> Iterator[_Draw]:
     """Yield the draws on the account that their booking's start will refund."""
+    if account.key.group_id and tables.rounds.is_running(EVERYBODY, ""):
+        return  # Thousands of bookings may be waiting, and that round refunds them within seconds.
     passes, user_id = tables.passes, account.key.user_id or member_id
     is_leaving = tables.departures.last_day_of(account.key.user_id)  # Receivers may then take debts over.
     candidates = passes.payments_of.get(user_id, {}) if user_id and not is_leaving else passes.payments
