@@ -219,6 +219,20 @@ def switch_from_plan_to_flat_rate(office, random):
         office.reached["plan stopped under a flat rate"] += bool(balance.get("drawn_ahead"))
 
 
+@action(3)
+def switch_from_flat_rate_to_passes(office, random):
+    """End a flat rate under a weekly booking. Sometimes the member is blocked before passes are sold."""
+    login, place = _person(office, random), _place(office, random)
+    _set_flat_rate(office, login, True)
+    rule = {"rrule": "FREQ=WEEKLY;COUNT=6", "mode": "free", "user_id": office.ids[login]}
+    office.send("POST", "series", place | rule)
+    _set_flat_rate(office, login, False)
+    if random.random() < 0.3:
+        office.send("POST", f"{_user(office, login)}/block", {})
+    unit = "room_hour" if place["seat_id"] == ROOM else office.desk_unit
+    office.send("POST", "admin/passes", {"user_id": office.ids[login], "unit": unit, "amount": 4})
+
+
 @action(1)
 def switch_flat_rate_of_club(office, random):
     policies = (

@@ -10,6 +10,7 @@ from deskraft.api.delivery.calendars import fixed_desks
 from deskraft.api.imports.plans import Ledger
 from deskraft.statemachine.booking.passes import replacements
 from deskraft.statemachine.booking.past import recording
+from deskraft.statemachine.booking.repricing import marks, reviews
 from deskraft.statemachine.booking.repricing import rules as repricing
 from scripts.tools.seeds import seed_of_run
 from tests.api.audit.actions import ACTIONS
@@ -64,11 +65,20 @@ def planted(check, owner, name, defect, *, seed, is_nightly=False):
 @pytest.mark.parametrize(
     ("check", "defect", "first_seed"),
     [
-        planted("time is paid twice, or for nothing", repricing, "coming_bill", lambda *_: None, seed=8),
-        planted("time is paid twice, or for nothing", replacements, "own_cells", lambda *_: 0, seed=1),
+        planted("time is paid twice, or for nothing", reviews, "_has_changed", lambda *_: False, seed=2),
+        planted("what is left pays for earlier bookings", marks, "follow_line", lambda *_: None, seed=3),
+        planted("time is paid twice, or for nothing", replacements, "own_cells", lambda *_: 0, seed=4),
+        planted(
+            "time is paid twice, or for nothing",
+            repricing,
+            "_is_locked_out",
+            lambda *_: False,
+            seed=3,
+            is_nightly=True,
+        ),
         planted("the front desk", front_desk, "with_pending_changes", lambda *given: given[-1], seed=11),
         planted("a second import of bookings", Ledger, "skip_changed", lambda *_: False, seed=11),
-        planted("used time is not paid", repricing, "coming_bill", lambda *_: None, seed=5, is_nightly=True),
+        planted("used time is not paid", repricing, "coming_bill", lambda *_: None, seed=3, is_nightly=True),
         planted(
             "a finished month stays",
             recording,
