@@ -14,6 +14,7 @@ from deskraft.api.booking.front_desk import staffed_space
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
+from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
@@ -169,6 +170,7 @@ def _error_of(context: RequestContext, outcome: Outcome) -> ApiError:
     body=ApproveSeriesBody,
     body_optional=True,
     problems=_SERIES_PROBLEMS,
+    example={"requests": [{"id": EXAMPLE_ID, "revision": "42.0"}]},
 )
 async def approve_series(context: RequestContext, body: ApproveSeriesBody) -> web.Response:
     """Approves the pending bookings of the series. Bookings that were already approved or declined are unchanged."""

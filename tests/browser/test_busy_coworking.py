@@ -85,9 +85,7 @@ async def test_addition_to_all_dates_keeps_each_dates_guests(coworking):
     ]
     await row_action(row, "extendSeries")
     await submit_dialog(page)
-    await expect(page.locator("[data-invited]")).to_have_text(
-        "The new dates invite: Rita, Anna Li, Boris Wu"
-    )
+    await expect(page.locator("[data-invited]")).to_have_text("The new dates invite: Rita, Anna Li, Boris Wu")
 
 
 async def test_change_of_the_only_coming_date_can_continue_in_an_extension(coworking):

@@ -26,6 +26,7 @@ ITEM = {
     "passes_paid": False,
     "began_at": None,
     "left_at": None,
+    "revision": "7.0",
 }
 
 

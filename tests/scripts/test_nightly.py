@@ -36,7 +36,11 @@ def test_variants_names_both_of_its_halves() -> None:
 
 
 def test_steps_of_a_release_name_the_parts_that_no_schedule_runs() -> None:
-    steps = (run.ROOT / "docs/internals/releases.md").read_text(encoding="utf-8").partition("## Make a release")[2]
+    steps = (
+        (run.ROOT / "docs/internals/releases.md")
+        .read_text(encoding="utf-8")
+        .partition("## Make a release")[2]
+    )
     commands = re.findall(r"\./scripts/nightly (--only [^`\n]*)", steps)
     parts = {part for command in commands for part in run._arguments(command.split()).parts}
     assert parts >= {"tests", "stock", "documents", "end-to-end", "api"}

@@ -249,7 +249,8 @@ NOT_SHARED = {
         days.MAX_A_DAY days.MAX_SKIPPED_WEEKS NOTIFIED_ADMINISTRATORS SECRETS_NAMED seat_order.MAX_NEIGHBOURS
         pass_warnings.MAX_WARNINGS client_address.MAX_HOPS endpoint.MAX_LIMIT endpoint.MAX_BODY_BYTES
         local_time.MAX_SLOTS routes.MAX_FILTER_WORDS
-        join.MAX_ANSWER_BYTES process.MAX_LINE_BYTES schemas.MAX_SEATS_BODY_BYTES schemas.MAX_POLICY static_site.MAX_PRELOADED_PICTURE_BYTES
+        aiohttp_server.MAX_LINE_BYTES aiohttp_server.MAX_HEADER_BYTES aiohttp_server.MAX_HEADERS
+        join.MAX_ANSWER_BYTES schemas.MAX_SEATS_BODY_BYTES schemas.MAX_POLICY static_site.MAX_PRELOADED_PICTURE_BYTES
     """,
     "a cache: what is pushed out is made again": """
         prefetch_cache.MAX_READ_AHEAD_SESSIONS segments.MAX_KEPT_TABLES push_encryption.MAX_TOKENS content.MAX_KEPT_BYTES lookup.MAX_INDEXES

@@ -597,7 +597,7 @@ async def test_openapi_lists_every_route_and_all_refs_resolve(node: Node) -> Non
             found = found[step]
         assert found
     booking = document["components"]["schemas"]["BookingBody"]
-    assert {"space_id", "seat_id", "starts_at"} == set(booking["required"])
+    assert {"space_id", "starts_at"} == set(booking["required"])  # `any` can replace the seat.
     assert booking["additionalProperties"] is False
 
 
