@@ -33,6 +33,8 @@ class WaitlistEntry(Record, frozen=True, tag="waiter"):
     declined_seats: tuple[str, ...] = ()
     # Set once the entry has outlasted its start: the check-in deadline that it awaits (`late.py`).
     waits_until_ms: int = 0
+    # The ids of the fixed desks that seated the user at joining, or None before rules version 13.
+    fixed_desks: tuple[str, ...] | None = None
 
     @property
     def is_late(self) -> bool:

@@ -8,9 +8,12 @@ waits for a better one, but gets no late promotion.
 from collections.abc import Iterator
 from itertools import takewhile
 
+from msgspec.structs import replace
+
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.approval.held_places import places_of
 from deskraft.statemachine.booking.assignments import seating
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingChange
 from deskraft.statemachine.booking.lost_time import lost_ranges
@@ -39,19 +42,22 @@ def holds_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> 
     return bool(list(_usable_seats(tables, context, waiter)))
 
 
-def note_held(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
-    """Store the first history step of the user's bookings on the days of a new entry.
+def note_held(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> WaitlistEntry:
+    """Return a new entry with its user's fixed desks, and store the first history step of their bookings.
 
     The step keeps the revision that orders the booking before the entry, which a note would overwrite.
     """
     if tables.version < gates.BOOKING_PAUSES_WAIT:
-        return
+        return waiter
     for booking_id in sorted(
         tables.bookings.live_during(waiter.user_id, days_of(waiter.want.start_cell, waiter.end_cell))
     ):
         context.work += STEP_WORK
         if booking_id not in tables.bookings.steps_by_booking:
             history.note_made(tables, tables.bookings.by_id[booking_id], waiter.user_id)
+    return replace(
+        waiter, fixed_desks=tuple(sorted(desk.id for desk in _fixed_desks(tables, context, waiter)))
+    )
 
 
 def _usable_seats(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> Iterator[bool]:
@@ -69,12 +75,19 @@ def _usable_seats(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) 
             is_same_kind = tables.spaces.is_room(place.space_id, place.seat_id) == is_room
             if is_same_kind and _meets(place, start_cell, end_cell) and _is_usable(tables, place, waiter):
                 yield _was_promoted(tables, booking) or _is_new(tables, booking, place, waiter)
-    for desk in () if is_room else tables.assignments.of_user(waiter.user_id):
+    for desk in _fixed_desks(tables, context, waiter):
+        if waiter.fixed_desks is None:
+            yield desk.since_cell * CELL_MS > waiter.created_at_ms
+        else:
+            yield desk.id not in waiter.fixed_desks
+
+
+def _fixed_desks(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> Iterator[Assignment]:
+    """Yield the user's fixed desks that are usable during some of the time of an entry for a desk."""
+    for desk in () if _is_for_room(tables, waiter) else tables.assignments.of_user(waiter.user_id):
         context.work += seating.DESK_WORK
-        if seating.seated_until(tables, desk, waiter.want.space_id, start_cell, end_cell):
-            # A fixed desk stores its creation only to the cell, and each change gives it a new revision.
-            is_recent = desk.since_cell >= waiter.created_at_ms // CELL_MS
-            yield is_recent and history.is_later(desk.revision, waiter.joined_revision)
+        if seating.seated_until(tables, desk, waiter.want.space_id, waiter.want.start_cell, waiter.end_cell):
+            yield desk
 
 
 def _meets(place: Booking | Alternative, start_cell: int, end_cell: int) -> bool:

@@ -171,6 +171,7 @@ def _book(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, want: Bo
     promoted = WaitlistEntry(
         waiter.id, waiter.user_id, want, "promoted", waiter.created_at_ms, *waiter.place_in_line, context.revision, waiter.attributes,
         waiter.conditions, declined_seats=waiter.declined_seats, waits_until_ms=waiter.waits_until_ms,
+        fixed_desks=waiter.fixed_desks,
     )  # fmt: skip
     if (
         booking.status == "requested"

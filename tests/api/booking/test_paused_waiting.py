@@ -5,6 +5,7 @@ import pytest
 from tests.api.support.passes import PassOffice, change_space
 from tests.api.support.paths import BOOKINGS
 
+ASSIGNMENTS = "/api/v1/spaces/hq/assignments"
 WAITLIST = "/api/v1/waitlist"
 
 
@@ -31,6 +32,11 @@ async def state_of_entry(office):
 async def state_once_free(office):
     await office.post(f"{office.taken}/cancel", {}, office.bob)
     return await state_of_entry(office)
+
+
+async def rent(office):
+    desk = {"seat_id": "A2", "user_id": office.alice_id, "from": office.day(1)}
+    return f"{ASSIGNMENTS}/{(await office.post(ASSIGNMENTS, desk, status=201))['id']}"
 
 
 async def break_seat(office, seat, first, last):
@@ -100,8 +106,32 @@ async def test_request_pauses_the_entry_until_it_is_declined(office):
 
 async def test_new_fixed_desk_pauses_the_entry_until_it_breaks(office):
     await join(office)
-    desk = {"seat_id": "A2", "user_id": office.alice_id, "from": office.day(1)}
-    await office.post("/api/v1/spaces/hq/assignments", desk, status=201)
+    await rent(office)
     assert await state_once_free(office) == "paused"
     await break_seat(office, "A2", 8, 22)
     assert await state_of_entry(office) == "promoted"
+
+
+@pytest.mark.parametrize(("released", "state"), [(1, "paused"), (2, "promoted")])
+async def test_day_that_is_taken_back_pauses_only_an_entry_for_that_day(office, released, state):
+    desk = await rent(office)
+    await office.post(f"{desk}/release", {"first": office.day(released)})
+    office.node.replica.advance(600)
+    await join(office)
+    await office.post(f"{desk}/reclaim", {"first": office.day(released)})
+    assert await state_once_free(office) == state
+
+
+async def test_fixed_desk_held_at_joining_pauses_nothing_when_another_day_is_given_away(office):
+    desk = await rent(office)
+    await join(office)
+    await office.post(f"{desk}/release", {"first": office.day(2)})
+    assert await state_once_free(office) == "promoted"
+
+
+async def test_repair_of_the_fixed_desk_pauses_the_wait_for_its_replacement(office):
+    await rent(office)
+    await break_seat(office, "A2", 8, 22)
+    await join(office)
+    await change_space(office, "/seats/A2", {"outages": []})
+    assert await state_once_free(office) == "paused"
