@@ -50,7 +50,7 @@ def without_free_time(
         lost |= lost_cells(tables, desk, start_cell, end_cell)
     if lost:
         tables.meter.walk(len(replaced))
-        lost &= ~_bitmap(replaced, start_cell, end_cell)
+        lost &= ~bitmap(replaced, start_cell, end_cell)
         lost &= ~_replaced_cells(tables, user_id, start_cell, end_cell, stored)
     return _without_slots(tables, dues, own | lost)
 
@@ -97,7 +97,7 @@ def lost_cells(tables: Tables, desk: Assignment, start_cell: int, end_cell: int)
     if kept:
         places = (place for _, place in _places(tables, desk.user_id, start_cell, end_cell))
         own = (place for place in places if (place.space_id, place.seat_id) == seat)
-        kept &= ~_bitmap(own, start_cell, end_cell)
+        kept &= ~bitmap(own, start_cell, end_cell)
     return kept | held & tables.occupancy.out_cells(*seat, start_cell, end_cell)
 
 
@@ -114,9 +114,9 @@ def _replaced_cells(tables: Tables, user_id: str, start_cell: int, end_cell: int
         if tables.spaces.is_room(*seat) or not _needs_pass(tables, user_id, *seat):
             continue
         payment = tables.passes.payments.get(booking_id)
-        paid = _bitmap(payment.dues + payment.approved_dues if payment else (), start_cell, end_cell)
+        paid = bitmap(payment.dues + payment.approved_dues if payment else (), start_cell, end_cell)
         broken = tables.occupancy.out_cells(*seat, start_cell, end_cell)
-        bits |= _bitmap((place,), start_cell, end_cell) & ~paid & ~broken
+        bits |= bitmap((place,), start_cell, end_cell) & ~paid & ~broken
     return bits
 
 
@@ -139,7 +139,8 @@ def _places(
             yield booking_id, place
 
 
-def _bitmap(spans: Iterable[Booking | Alternative | Due], start_cell: int, end_cell: int) -> int:
+def bitmap(spans: Iterable[Booking | Alternative | Due], start_cell: int, end_cell: int) -> int:
+    """Return the bitmap of the cells of a range that these spans cover. Bit 0 is `start_cell`."""
     bits = 0
     for span in spans:
         first, last = max(start_cell, span.start_cell), min(end_cell, span.end_cell)

@@ -33,15 +33,15 @@ def follow_line(tables: Tables, line: LedgerLine) -> None:
         start_round(tables, line.key.user_id, line.key.group_id, after_refund=line.kind == "refunded")
 
 
-def follow_move(tables: Tables, before: Booking) -> None:
-    """Follow a booking that has moved or ended. Another booking may now replace its owner's fixed desk."""
-    if _may_replace_desk(tables, before):
-        for other in policies.bookings_of(tables, before.user_id, before.start_cell, before.end_cell, before):
+def follow_move(tables: Tables, places: tuple[Booking, ...]) -> None:
+    """Follow a booking that has left some of `places_of`. Another may now replace its owner's fixed desk."""
+    replacing = [place for place in places if _may_replace_desk(tables, place)]
+    for place in replacing:
+        for other in policies.bookings_of(tables, place.user_id, place.start_cell, place.end_cell, place):
             if other.id in tables.passes.payments and other.start_cell * CELL_MS > tables.now_ms:
                 tables.bookings.mark_for_repricing(other)
-    elif before.id not in tables.bookings.to_reprice:
-        return
-    start_round(tables, before.user_id)
+    if replacing or places[0].id in tables.bookings.to_reprice:
+        start_round(tables, places[0].user_id)
 
 
 def follow_undo(tables: Tables, booking: Booking) -> None:

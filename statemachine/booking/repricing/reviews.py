@@ -11,10 +11,11 @@ from msgspec.structs import replace
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking.approval.held_places import places_of
 from deskraft.statemachine.booking.assignments.days import reach_of
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
-from deskraft.statemachine.booking.passes.replacements import lost_cells, own_cells
+from deskraft.statemachine.booking.passes.replacements import bitmap, lost_cells, own_cells
 from deskraft.statemachine.booking.past import flat_rates
 from deskraft.statemachine.booking.past.recording import ROW_WORK, terms_with
 from deskraft.statemachine.booking.past.store import pricing_of
@@ -146,7 +147,8 @@ def _is_coming(tables: Tables, review: FlatRateReview, booking: Booking) -> bool
 
 def _has_changed(tables: Tables, review: FlatRateReview, booking: Booking) -> bool:
     if review.desk is not None:
-        return _has_desk_changed(tables, review.desk, booking)
+        coming = (place for place in places_of(tables, booking) if _is_coming(tables, review, place))
+        return any(_has_desk_changed(tables, review.desk, place) for place in coming)
     user_id, space_id = booking.user_id, booking.space_id
     terms, pricing = flat_rates.present_settings(tables, user_id, space_id)
     is_flat = flat_rates.source_of(terms, space_id, pricing) is not None
@@ -166,7 +168,10 @@ def _has_changed(tables: Tables, review: FlatRateReview, booking: Booking) -> bo
 
 
 def _has_desk_changed(tables: Tables, earlier: Assignment, booking: Booking) -> bool:
-    """Return whether a fixed desk has ceased to pay for some of the booking, or now pays in place of passes."""
+    """Return whether a fixed desk has ceased to pay for some of a place, or now pays in place of passes.
+
+    A replacement that has paid only for its other time is not marked, so that an early repair changes nothing.
+    """
     if tables.spaces.is_room(booking.space_id, booking.seat_id):
         return False
 
@@ -179,4 +184,13 @@ def _has_desk_changed(tables: Tables, earlier: Assignment, booking: Booking) -> 
 
     tables.meter.charge(ROW_WORK)
     present = paid_cells(tables.assignments.by_id.get(earlier.id))
-    return bool(paid_cells(earlier) & ~present or (present and booking.id in tables.passes.payments))
+    return bool(paid_cells(earlier) & ~present or (present and present & _charged_cells(tables, booking)))
+
+
+def _charged_cells(tables: Tables, booking: Booking) -> int:
+    """Return the bitmap of the cells for which passes have paid, or may pay again after an undo."""
+    cells = booking.start_cell, booking.end_cell
+    if booking.status not in LIVE:
+        return bitmap((booking,), *cells)
+    payment = tables.passes.payments.get(booking.id)
+    return bitmap(payment.dues + payment.approved_dues if payment else (), *cells)

@@ -11,9 +11,10 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.addresses import has_left
 from deskraft.statemachine.accounts.departures.secrecy import outlasts_membership
 from deskraft.statemachine.accounts.users.model import NOBODY
+from deskraft.statemachine.booking.approval.held_places import places_of
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.start_order import EVERYBODY
-from deskraft.statemachine.booking.passes import bills, charging
+from deskraft.statemachine.booking.passes import bills, charging, prices
 from deskraft.statemachine.booking.passes.dues import Dues, Item, amounts, difference, of_unit
 from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Payment
 from deskraft.statemachine.booking.passes.settlement import settle
@@ -72,15 +73,17 @@ def advance(tables: Tables, context: ApplyContext, name: str) -> None:
 
 def _try_to_settle(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     context.work += PRICE_WORK
-    if (bill := coming_bill(tables, booking)) is not None:
-        if bill.approved_dues or not tables.accounts.users[booking.user_id].login_key:
-            return  # A pending change is priced once it is decided.
+    if (bill := _early_bill(tables, booking)) is not None:
+        if bill.approved_dues and booking.id in tables.passes.payments:
+            return  # A pending change that has paid for something is priced once it is decided.
+        if not tables.accounts.users[booking.user_id].login_key:
+            return
         if _added(tables, booking, bill) and (
             has_left(tables, booking.user_id) or _is_after_last_day(tables, context, booking)
         ):
             return
         transaction = Transaction(tables, context)
-        if settle(transaction, bill) is not None or _loses_passes(transaction):
+        if not _pay(transaction, bill) or _loses_passes(transaction):
             return
         transaction.commit()
         charging.note_if_disrupted(tables, booking)
@@ -91,8 +94,29 @@ def _try_to_settle(tables: Tables, context: ApplyContext, booking: Booking) -> N
         tables.bookings.unmark_for_repricing(booking)
 
 
+def _pay(transaction: Transaction, bill: Payment) -> bool:
+    """Return whether a bill could be settled. An approved place goes first, as its hours pay for the request too."""
+    if bill.approved_dues:
+        if settle(transaction, replace(bill, dues=bill.approved_dues, approved_dues=())) is not None:
+            return False
+        bill = replace(bill, paid=transaction.payment(bill.booking_id).paid)
+    return settle(transaction, bill) is None
+
+
+def _early_bill(tables: Tables, booking: Booking) -> Payment | None:
+    """Return `coming_bill`, with the price of an unpaid approved place, so that a decline needs no pass."""
+    bill, payment = coming_bill(tables, booking), bills.payment_of(tables, booking)
+    for approved in () if payment.approved_dues else places_of(tables, booking)[1:]:
+        if approved.start_cell * CELL_MS > tables.now_ms and (price := prices.of_booking(tables, approved)):
+            return replace(bill or payment, approved_dues=price)
+    return bill
+
+
 def _added(tables: Tables, booking: Booking, bill: Payment) -> Dues:
-    return difference(bill.dues, bills.payment_of(tables, booking).dues)
+    """Return what a bill adds to the booking's payment. For a pending change, the dearer outcome counts."""
+    payment = bills.payment_of(tables, booking)
+    outcomes = difference(bill.dues, payment.dues), difference(bill.approved_dues, payment.approved_dues)
+    return max(outcomes, key=lambda dues: sum(amounts(dues).values()))
 
 
 def _is_after_last_day(tables: Tables, context: ApplyContext, booking: Booking) -> bool:
@@ -124,7 +148,7 @@ def unpaid_of(tables: Tables, user_id: str, now_ms: int, unit: Unit) -> int:
             continue
         if is_desk and _is_after_last_day(tables, context, booking):
             continue
-        if (bill := coming_bill(tables, booking)) is not None:
+        if (bill := _early_bill(tables, booking)) is not None:
             lacking.update(amounts(of_unit(_added(tables, booking, bill), unit)))
     if is_per_date(unit):
         return sum((user_id, item.space_id, item.day) not in tables.passes.paid_days for item in lacking)

@@ -25,6 +25,7 @@ from deskraft.statemachine.booking.bookings.model import Alternative, Booking, B
 from deskraft.statemachine.booking.passes import bills
 from deskraft.statemachine.booking.passes.charging import charge, note_affected, note_if_disrupted
 from deskraft.statemachine.booking.passes.prices import request_for
+from deskraft.statemachine.booking.repricing import marks
 from deskraft.statemachine.booking.rooms.alerts import record_affected
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.record import CELL_MS
@@ -113,6 +114,7 @@ def _cancel_approved(
     booking = replace(before, revision=context.revision)
     tables.bookings.move(booking)
     note_if_disrupted(tables, booking)
+    marks.follow_move(tables, (approved,))
     history.note(tables, context, before, booking, "requested", by_user_id="")
     context.record(BookingRequested(booking, context.now_ms))
     offer_places(tables, context, freed)

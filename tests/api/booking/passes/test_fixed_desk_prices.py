@@ -35,6 +35,14 @@ async def break_desk(office, day, first_hour=8):
     await change_space(office, "/seats/A1", {"outages": [outage]})
 
 
+async def ask_for_b1(office, booking, day):
+    """Request a change to a desk that needs approval."""
+    await change_space(office, "/seats/B1", {"zone": "quiet"})
+    await office.set(zone_rules=[{"zone": "quiet", "groups": [], "approval_minutes": 6000}])
+    change = {"seat_id": "B1", "starts_at": office.place(day)["starts_at"]}
+    assert (await office.post(f"{booking}/move", change, office.alice))["status"] == "requested"
+
+
 async def test_day_that_was_given_away_frees_only_the_own_desk(office):
     desk = await rent(office)
     await office.post(f"{desk}/release", {"first": office.day(2)})
@@ -131,3 +139,58 @@ async def test_holder_without_passes_is_offered_desks_on_the_day_of_the_outage(o
     await break_desk(office, 2, first_hour=14)
     days = [await office.get(f"/api/v1/spaces/hq/availability?date={office.day(day)}") for day in (2, 3)]
     assert ["A2" in day.get("no_pass_seats", ()) for day in days] == [False, True]
+
+
+@pytest.mark.parametrize("seat_id", ["A1", "A2"])
+async def test_declined_change_is_free_if_a_fixed_desk_pays_for_its_approved_place(office, unit, seat_id):
+    await office.grant(5, unit=unit)
+    booking = await office.book(2, 10, seat_id)
+    await ask_for_b1(office, booking, 3)
+    await rent(office)
+    if seat_id != "A1":
+        await break_desk(office, 2)
+    await office.post(f"{booking}/decline", {})
+    assert await office.left() == 5
+
+
+async def test_declined_change_is_charged_if_its_approved_places_fixed_desk_has_ended(office, unit):
+    await office.grant(5, unit=unit)
+    booking = await office.book(2)
+    desk = await rent(office)
+    await ask_for_b1(office, booking, 3)
+    assert (await office.node.delete(desk, office.admin)).ok
+    await office.post(f"{booking}/decline", {})
+    assert await office.left() == 4
+
+
+@pytest.mark.parametrize("is_broken", [False, True])
+async def test_second_desk_becomes_the_replacement_when_a_change_leaves_the_first(office, unit, is_broken):
+    await office.grant(5, unit=unit)
+    await rent(office, until=office.day(2))
+    await break_desk(office, 2)
+    first, _ = [await office.book(2, 10, seat_id) for seat_id in ("A2", "A3")]
+    await ask_for_b1(office, first, 3)
+    if is_broken:
+        await change_space(office, "/seats/A2", {"retired": True}, "cancel")
+    await office.post(f"{first}/approve", {})
+    assert await office.left() == 4
+
+
+async def test_early_repair_charges_nothing_to_a_replacement_that_is_partly_paid(office, unit):
+    await office.grant(5, unit=unit)
+    desk = await rent(office)
+    await break_desk(office, 2, first_hour=11)
+    await office.book(2, 10, "A2", slots=4)
+    await break_desk(office, 2, first_hour=13)
+    await office.post(f"{desk}/release", {"first": office.day(3)})
+    assert await office.left() == 4
+
+
+async def test_undo_is_free_on_a_desk_that_was_rented_meanwhile(office, unit):
+    await office.grant(5, unit=unit)
+    booking = await office.book(2)
+    await office.post(f"{booking}/cancel", token=office.alice)
+    desk = await rent(office)
+    await office.post(f"{desk}/release", {"first": office.day(2)})
+    await office.post(f"{booking}/restore", token=office.alice)
+    assert await office.left() == 5

@@ -218,3 +218,18 @@ async def test_members_balance_examines_no_booking_of_a_colleague(office, monkey
     assert not examined
     await balances(office, "not_covered")
     assert examined
+
+
+@pytest.mark.parametrize(("answer", "left"), [("approve", 5), ("decline", 2)])
+async def test_unpaid_pending_change_needs_passes_for_its_longer_place(office, answer, left):
+    await change_space(office, "/seats/A2", {"zone": "quiet"})
+    await office.set(zone_rules=[{"zone": "quiet", "groups": [], "approval_minutes": 6000}])
+    await set_flat_rate(office, office.alice_id)
+    booking = await office.book(3, slots=4)
+    await office.post(f"{booking}/move", {"seat_id": "A2", "slots": 1}, office.alice)
+    await set_flat_rate(office, office.alice_id, on=False)
+    assert await office.totals("unpaid") == [4]
+    await sell(office, 6)
+    assert await office.totals("balance", "unpaid") == [2, 0]
+    await office.post(f"{booking}/{answer}", {})
+    assert await office.totals("balance", "unpaid") == [left, 0]
