@@ -36,6 +36,7 @@ class _Words(NamedTuple):
     closure: str
     outage: str
     outage_with_passes: str
+    outage_by_staff: str  # Before FIXED_DESK_PAYS, only a desk that staff book is free.
     still_assigned: str
 
 
@@ -60,6 +61,7 @@ _WORDS: dict[Language, _Words] = {
         closure="The space will be closed, or have shorter hours, on days of your fixed desk.",
         outage="Your fixed desk will be out of service. You can book another desk for that time.",
         outage_with_passes="Your fixed desk will be out of service. Book another one: it is free for that time.",
+        outage_by_staff="Your fixed desk will be out of service. Ask the front desk for another one: it is free for that time.",
         still_assigned="The desk stays assigned to you.",
     ),
     "ru": _Words(
@@ -82,6 +84,7 @@ _WORDS: dict[Language, _Words] = {
         closure="В дни, на которые за вами закреплено место, коворкинг будет закрыт или сократит часы работы.",
         outage="Ваше закреплённое место будет недоступно. На это время можно забронировать другое.",
         outage_with_passes="Ваше закреплённое место будет недоступно. Забронируйте другое: на это время оно бесплатно.",
+        outage_by_staff="Ваше закреплённое место будет недоступно. Попросите на ресепшене другое: на это время оно бесплатно.",
         still_assigned="Место остаётся закреплённым за вами.",
     ),
 }  # fmt: skip
@@ -117,8 +120,8 @@ def disruption_email(event: AssignmentAffected, state: State, reader: Reader) ->
     if event.outage is None:
         opening, rows = texts.closure, closure_rows(state, reader, space, *event.days)
     else:
-        is_free = state.version >= gates.FIXED_DESK_PAYS and _charges_for_desks(state, desk.user_id, space)
-        opening = texts.outage_with_passes if is_free else texts.outage
+        free = texts.outage_with_passes if state.version >= gates.FIXED_DESK_PAYS else texts.outage_by_staff
+        opening = free if _charges_for_desks(state, desk.user_id, space) else texts.outage
         rows = [outage_row(reader, space, event.outage)]
     if event.reason:
         rows.append((WORDS[reader.language].reason, plain(event.reason)))

@@ -134,13 +134,16 @@ async def test_front_desk_flags_the_holder_until_they_have_a_desk(office):
     assert await flagged() == ["A1"]
 
 
-async def test_email_calls_another_desk_free_only_where_desks_cost_passes(office):
+async def test_email_calls_another_desk_free_only_where_desks_cost_passes(office, monkeypatch):
     await break_fixed_desk(office)
     state = office.node.replica.state
     (event,) = (
         event for *_, event in state.feed.after((0, 0), 1000) if isinstance(event, AssignmentAffected)
     )
-    assert "it is free for that time" in disruption_email(event, state, Reader("en")).opening
+    assert "Book another one: it is free" in disruption_email(event, state, Reader("en")).opening
+    with monkeypatch.context() as held:
+        held.setattr(state, "version", 12)
+        assert "Ask the front desk" in disruption_email(event, state, Reader("en")).opening
     await office.set(group_policies=TEAM_IS_FLAT)
     assert "You can book another desk" in disruption_email(event, state, Reader("en")).opening
 
