@@ -22,6 +22,7 @@ from deskraft.statemachine.booking.approval.model import BookingRequested, OpenR
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookingCancelled
+from deskraft.statemachine.booking.moves.relocation import relocate
 from deskraft.statemachine.booking.passes import bills
 from deskraft.statemachine.booking.passes.charging import charge, note_affected, note_if_disrupted
 from deskraft.statemachine.booking.passes.prices import request_for
@@ -30,7 +31,6 @@ from deskraft.statemachine.booking.rooms.alerts import record_affected
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-lazy from deskraft.statemachine.booking.moves.relocation import relocate
 
 
 def by_booking(touched: Iterable[Booking]) -> dict[str, list[Booking]]:
