@@ -13,6 +13,7 @@ Seats are compared by these keys, in this order:
 import heapq
 from collections import Counter
 from collections.abc import Callable, Iterator
+from itertools import chain, filterfalse, repeat
 from typing import NamedTuple
 
 from deskraft.api.auth.person_lookup import person_named
@@ -136,27 +137,19 @@ class Ranking:
         self._by_class: dict[tuple[str, bool, str], Drawbacks] = {}
 
     def seats(self, accepts: Callable[[str], bool]) -> Iterator[tuple[Drawbacks, RankedSeat]]:
-        """Yield the accepted seats, best first. `accepts` must take either only desks or only rooms.
+        """Return the accepted seats, best first. `accepts` must take either only desks or only rooms.
 
         The work is lazy, because suggestions need only the first few seats.
         """
         rules = self._state.spaces.rules.get(self._space_id)
-        if not (rules and rules.zones) and not self._own_ids:  # Then the seats all have the same drawbacks.
-            drawbacks = None
-            for ranked in self._by_preference():
-                if accepts(ranked.seat.id):
-                    drawbacks = drawbacks or self._drawbacks(ranked.seat.id)
-                    yield drawbacks, ranked
-            return
-        later: dict[Drawbacks, list[RankedSeat]] = {}
-        for ranked in self._by_preference():
-            drawbacks = self._drawbacks(ranked.seat.id)
-            if drawbacks != NO_DRAWBACKS:
-                later.setdefault(drawbacks, []).append(ranked)
-            elif accepts(ranked.seat.id):
-                yield drawbacks, ranked
-        for drawbacks in sorted(later):
-            yield from ((drawbacks, ranked) for ranked in later[drawbacks] if accepts(ranked.seat.id))
+        if (rules and rules.zones) or self._own_ids:
+            return self._by_drawbacks(accepts)
+        seats = self._by_preference(accepts)
+        best = next(seats, None)
+        if best is None:
+            return iter(())
+        # Without zones or fixed desks, all seats have the same drawbacks.
+        return zip(repeat(self._drawbacks(best.seat.id)), chain([best], seats))
 
     def preference(self, ranked: RankedSeat) -> Preference:
         """Return the sort key of a seat among those with the same drawbacks. It also compares spaces."""
@@ -170,12 +163,25 @@ class Ranking:
         reasons = self._habits.reasons(self._space_id, seat_id) if seat_id in self._liked else []
         return reasons if ranked.distance == FAR else ["near", *reasons]
 
-    def _by_preference(self) -> Iterator[RankedSeat]:
-        liked = sorted(
-            (self._order[seat_id] for seat_id in self._order.keys() & self._liked), key=self.preference
-        )
-        others = (ranked for seat_id, ranked in self._order.items() if seat_id not in self._liked)
-        return heapq.merge(liked, others, key=self.preference)
+    def _by_drawbacks(self, accepts: Callable[[str], bool]) -> Iterator[tuple[Drawbacks, RankedSeat]]:
+        later: dict[Drawbacks, list[RankedSeat]] = {}
+        for ranked in self._by_preference(None):
+            drawbacks = self._drawbacks(ranked.seat.id)
+            if drawbacks != NO_DRAWBACKS:
+                later.setdefault(drawbacks, []).append(ranked)
+            elif accepts(ranked.seat.id):
+                yield drawbacks, ranked
+        for drawbacks in sorted(later):
+            yield from ((drawbacks, ranked) for ranked in later[drawbacks] if accepts(ranked.seat.id))
+
+    def _by_preference(self, accepts: Callable[[str], bool] | None) -> Iterator[RankedSeat]:
+        """Return the accepted seats, or with None all seats, in the order of `preference`."""
+        order = self._order
+        liked = [order[seat_id] for seat_id in filter(accepts, order.keys() & self._liked)]
+        others = map(order.__getitem__, filter(accepts, filterfalse(self._liked.__contains__, order)))
+        if not liked:
+            return others
+        return heapq.merge(sorted(liked, key=self.preference), others, key=self.preference)
 
     def _drawbacks(self, seat_id: str) -> Drawbacks:
         state = self._state
