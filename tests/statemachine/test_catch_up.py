@@ -409,7 +409,7 @@ def test_checking_booking_uses_work_budget_per_pending_space_change_and_seat(sea
 
 
 def test_checking_booking_against_new_opening_hours_uses_four_times_the_work_budget(monkeypatch):
-    monkeypatch.setattr(pending, "closed_around", lambda *_: ALWAYS)
+    monkeypatch.setattr(fates, "closed_around", lambda *_: ALWAYS)
     scene = Scene(days=(1,))
     scene.pend(then="keep", seat_id="A0", closing=(), timetables=("before", "after"))
     assert scene.owed_a_notice() == ["A0-1"]
