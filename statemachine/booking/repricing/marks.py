@@ -37,7 +37,7 @@ def follow_move(tables: Tables, places: tuple[Booking, ...]) -> None:
     """Follow a booking that has left some of `places_of`. Another may now replace its owner's fixed desk."""
     replacing = [place for place in places if _may_replace_desk(tables, place)]
     for place in replacing:
-        for other in policies.bookings_of(tables, place.user_id, place.start_cell, place.end_cell, place):
+        for other in _others_during(tables, place):
             if other.id in tables.passes.payments and other.start_cell * CELL_MS > tables.now_ms:
                 tables.bookings.mark_for_repricing(other)
     if replacing or places[0].id in tables.bookings.to_reprice:
@@ -46,10 +46,15 @@ def follow_move(tables: Tables, places: tuple[Booking, ...]) -> None:
 
 def follow_undo(tables: Tables, booking: Booking) -> None:
     """Follow a booking that has returned. Another booking may have become the free replacement meanwhile."""
-    if _may_replace_desk(tables, booking):
+    if _may_replace_desk(tables, booking) and _others_during(tables, booking):
         tables.bookings.mark_for_repricing(booking)
     if booking.id in tables.bookings.to_reprice:
         start_round(tables, booking.user_id)
+
+
+def _others_during(tables: Tables, place: Booking) -> list[Booking]:
+    others = policies.bookings_of(tables, place.user_id, place.start_cell, place.end_cell, place)
+    return [other for other in others if not tables.spaces.is_room(other.space_id, other.seat_id)]
 
 
 def _may_replace_desk(tables: Tables, booking: Booking) -> bool:

@@ -180,9 +180,12 @@ async def test_early_repair_charges_nothing_to_a_replacement_that_is_partly_paid
     await office.grant(5, unit=unit)
     desk = await rent(office)
     await break_desk(office, 2, first_hour=11)
-    await office.book(2, 10, "A2", slots=4)
+    booking = await office.book(2, 10, "A2", slots=4)
     await break_desk(office, 2, first_hour=13)
     await office.post(f"{desk}/release", {"first": office.day(3)})
+    assert await office.left() == 4
+    for action in "cancel", "restore":
+        await office.post(f"{booking}/{action}", token=office.alice)
     assert await office.left() == 4
 
 
