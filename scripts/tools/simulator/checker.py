@@ -12,6 +12,7 @@ from deskraft.node.storage import erasure, snapshot_files
 from deskraft.node.storage.wal import scan_journal
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.protocol import decode_batch
+from deskraft.statemachine.snapshot.frames import SnapshotError
 from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import EPOCH_MS, ViolationError
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -186,8 +187,7 @@ class Checker:
         for core in cores:
             if core.alarm:
                 raise ViolationError(f"{core.node_id} is still alarmed: {core.alarm}")
-            if found := differences(core.state):
-                raise ViolationError(f"a snapshot of {core.node_id} gives other tables: {', '.join(found)}")
+            _check_round_trip(core.node_id, core.state)
         for id_, node in sorted(nodes.items()):
             if (
                 node.core is not None
@@ -253,3 +253,13 @@ class Checker:
                 if place in taken:
                     raise ViolationError(f"{booking.id} and {taken[place]} overlap")
                 taken[place] = booking.id
+
+
+def _check_round_trip(node_id: str, state: State) -> None:
+    """Raise `ViolationError` unless a snapshot of the state loads, and gives the same tables."""
+    try:
+        tables = differences(state)
+    except SnapshotError as error:
+        raise ViolationError(f"a snapshot of {node_id} does not load: {error}") from error
+    if tables:
+        raise ViolationError(f"a snapshot of {node_id} gives other tables: {', '.join(tables)}")
