@@ -5,7 +5,7 @@ joining *pauses* an entry, which is then skipped and keeps its position. A user 
 waits for a better one, but gets no late promotion.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import takewhile
 
 from msgspec.structs import replace
@@ -23,6 +23,8 @@ from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
+BOOKING_WORK = 2  # Work units for comparing one booking with an entry.
+PLACE_WORK = 4  # Work units for judging whether one place is new and usable.
 STEP_WORK = 4  # Work units for storing or comparing one history step.
 
 
@@ -34,12 +36,16 @@ def is_paused(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> b
     """Return whether another seat of the user, during the entry's time, rules out a promotion."""
     if tables.version < gates.BOOKING_PAUSES_WAIT:
         return _was_seated(tables, context, waiter)
-    return any(waiter.is_late or is_new for is_new in _usable_seats(tables, context, waiter))
+    for place in _booked_places(tables, context, waiter):
+        if (waiter.is_late or _is_new(tables, place, waiter)) and _is_usable(tables, place, waiter):
+            return True
+    return any(waiter.is_late or _is_new_desk(desk, waiter) for desk in _fixed_desks(tables, context, waiter))
 
 
 def holds_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
     """Return whether the user has a usable seat of the entry's kind during some of its time."""
-    return bool(list(_usable_seats(tables, context, waiter)))
+    has_booking = any(_is_usable(tables, place, waiter) for place in _booked_places(tables, context, waiter))
+    return has_booking or any(_fixed_desks(tables, context, waiter))
 
 
 def note_held(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> WaitlistEntry:
@@ -60,26 +66,29 @@ def note_held(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> W
     )
 
 
-def _usable_seats(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> Iterator[bool]:
-    """Yield, for each seat that `holds_seat` counts, whether it came after joining or from the waitlist."""
+def _booked_places(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> Iterator[Booking]:
+    """Yield the user's bookings at each place of the entry's kind that they hold during some of its time."""
     start_cell, end_cell, is_room = waiter.want.start_cell, waiter.end_cell, _is_for_room(tables, waiter)
-    approved = tables.requests.approved_of(waiter.user_id)
-    context.work += len(approved)
-    booking_ids = {
-        *tables.bookings.live_during(waiter.user_id, days_of(start_cell, end_cell)),
-        *(booking_id for booking_id, place in approved.items() if _meets(place, start_cell, end_cell)),
-    }
-    for booking in map(tables.bookings.by_id.__getitem__, sorted(booking_ids)):
-        context.work += 1
-        for place in places_of(tables, booking):
-            is_same_kind = tables.spaces.is_room(place.space_id, place.seat_id) == is_room
-            if is_same_kind and _meets(place, start_cell, end_cell) and _is_usable(tables, place, waiter):
-                yield _was_promoted(tables, booking) or _is_new(tables, booking, place, waiter)
-    for desk in _fixed_desks(tables, context, waiter):
-        if waiter.fixed_desks is None:
-            yield desk.since_cell * CELL_MS > waiter.created_at_ms
-        else:
-            yield desk.id not in waiter.fixed_desks
+    booking_ids = tables.bookings.live_during(waiter.user_id, days_of(start_cell, end_cell))
+    if approved := tables.requests.approved_of(waiter.user_id):
+        context.work += len(approved)
+        held_ids = (key for key, place in approved.items() if _meets(place, start_cell, end_cell))
+        booking_ids = sorted({*booking_ids, *held_ids})
+    for booking in map(tables.bookings.by_id.__getitem__, booking_ids):
+        context.work += BOOKING_WORK
+        for place in places_of(tables, booking) if approved else (booking,):
+            if (
+                _meets(place, start_cell, end_cell)
+                and tables.spaces.is_room(place.space_id, place.seat_id) == is_room
+            ):
+                context.work += PLACE_WORK
+                yield place
+
+
+def _is_new_desk(desk: Assignment, waiter: WaitlistEntry) -> bool:
+    if waiter.fixed_desks is None:  # The entry is older than this field.
+        return desk.since_cell * CELL_MS > waiter.created_at_ms
+    return desk.id not in waiter.fixed_desks
 
 
 def _fixed_desks(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> Iterator[Assignment]:
@@ -101,14 +110,18 @@ def _is_usable(tables: Tables, place: Booking, waiter: WaitlistEntry) -> bool:
     return not loses_time and not is_overfull(tables, place)
 
 
-def _is_new(tables: Tables, booking: Booking, place: Booking, waiter: WaitlistEntry) -> bool:
-    """Return whether the user got this seat, for some of the entry's time, after joining.
+def _is_new(tables: Tables, place: Booking, waiter: WaitlistEntry) -> bool:
+    """Return whether the user got this seat from the waitlist or, for some of the entry's time, after joining.
 
     The history decides, because a note or an approval changes the booking's revision too.
     """
-    steps = history.history_of(tables, booking)
+    steps = tables.bookings.history_of(place)
+    if not steps:  # The booking has not changed since it was made.
+        return not _is_before_joining(place.created_at_ms, place.revision, waiter)
     tables.meter.walk(STEP_WORK * len(steps))
-    earlier = list(takewhile(lambda step: _is_before_joining(step, waiter), steps))
+    if _was_promoted(steps):
+        return True
+    earlier = list(takewhile(lambda step: _is_before_joining(step.at_ms, step.revision, waiter), steps))
     if not earlier:
         return True
     later = steps[len(earlier) :]
@@ -123,10 +136,10 @@ def _is_new(tables: Tables, booking: Booking, place: Booking, waiter: WaitlistEn
     )
 
 
-def _is_before_joining(step: BookingChange, waiter: WaitlistEntry) -> bool:
-    if step.at_ms != waiter.created_at_ms:
-        return step.at_ms < waiter.created_at_ms
-    return bool(step.revision) and history.is_later(waiter.joined_revision, step.revision)
+def _is_before_joining(at_ms: int, revision: str, waiter: WaitlistEntry) -> bool:
+    if at_ms != waiter.created_at_ms:
+        return at_ms < waiter.created_at_ms
+    return bool(revision) and history.is_later(waiter.joined_revision, revision)
 
 
 def _was_seated(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
@@ -138,7 +151,7 @@ def _was_seated(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) ->
         if (
             _meets(booking, start_cell, end_cell)
             and tables.spaces.is_room(booking.space_id, booking.seat_id) == is_room
-            and (waiter.is_late or _was_promoted(tables, booking))
+            and (waiter.is_late or _was_promoted(tables.bookings.history_of(booking)))
         ):
             return True
     if is_room or not waiter.is_late:
@@ -150,8 +163,8 @@ def _was_seated(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) ->
     )
 
 
-def _was_promoted(tables: Tables, booking: Booking) -> bool:
-    return any(step.kind == "promoted" for step in tables.bookings.history_of(booking)[:2])
+def _was_promoted(steps: Sequence[BookingChange]) -> bool:
+    return any(step.kind == "promoted" for step in steps[:2])
 
 
 def end_alternatives(tables: Tables, context: ApplyContext, booking: Booking) -> None:

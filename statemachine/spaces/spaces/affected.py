@@ -43,7 +43,8 @@ def by_booking(touched: Iterable[Booking]) -> dict[str, list[Booking]]:
 
 def count_spared(tables: Tables, touched: Iterable[Booking]) -> int:
     """Return the number of bookings that still have a place after the touched places are taken away."""
-    return sum(_spared(tables, places) is not None for places in by_booking(touched).values())
+    requested = [place for place in touched if place.id in tables.requests.open]
+    return sum(_spared(tables, places) is not None for places in by_booking(requested).values())
 
 
 def _spared(tables: Tables, touched: Sequence[Booking]) -> Alternative | None:
@@ -63,10 +64,11 @@ def _spared(tables: Tables, touched: Sequence[Booking]) -> Alternative | None:
 
 def still_held(tables: Tables, touched: Sequence[Booking]) -> list[Booking]:
     """Return those touched places of one booking that an earlier change has not taken away."""
+    booking = tables.bookings.by_id[touched[0].id]
+    if list(touched) == [booking]:
+        return [booking]
     lost = [place_of(place) for place in touched]
-    return [
-        place for place in places_of(tables, tables.bookings.by_id[touched[0].id]) if place_of(place) in lost
-    ]
+    return [place for place in places_of(tables, booking) if place_of(place) in lost]
 
 
 def keep(tables: Tables, context: ApplyContext, place: Booking, reason: str, at_ms: int) -> None:
