@@ -83,7 +83,7 @@ def _try_to_settle(tables: Tables, context: ApplyContext, booking: Booking) -> N
         ):
             return
         transaction = Transaction(tables, context)
-        if not _pay(transaction, bill) or _loses_passes(transaction):
+        if not _pay(transaction, bill) or _may_lose_passes(transaction, booking):
             return
         transaction.commit()
         charging.note_if_disrupted(tables, booking)
@@ -127,11 +127,15 @@ def _is_after_last_day(tables: Tables, context: ApplyContext, booking: Booking) 
     )
 
 
-def _loses_passes(transaction: Transaction) -> bool:
-    """Return whether a refund would be lost. It then waits for the start, in case the change is taken back."""
-    now_ms = transaction.context.now_ms
+def _may_lose_passes(transaction: Transaction, booking: Booking) -> bool:
+    """Return whether a refund may be gone by the booking's start.
+
+    It then waits for the start, or the booking would be paid twice if the flat rate or fixed desk ends first.
+    """
+    start_ms = booking.start_cell * CELL_MS
     return any(
-        paid.lot.expires_ms <= now_ms or paid.account_number == PAID_ELSEWHERE for paid in transaction.refunds
+        paid.lot.expires_ms <= start_ms or paid.account_number == PAID_ELSEWHERE
+        for paid in transaction.refunds
     )
 
 

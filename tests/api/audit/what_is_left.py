@@ -65,9 +65,10 @@ def _is_after_told_day(office, login, booking):
 
 def _check_refund(office, booking):
     expires_at = booking["paid"]["expires_at"]
-    has_expired = expires_at and datetime.fromisoformat(expires_at) <= office.now
+    starts_at = datetime.fromisoformat(booking["starts_at"])
+    expires_first = expires_at and datetime.fromisoformat(expires_at) <= starts_at
     office.require(
-        office.excuses("the refund of an expired pass waits", has_expired)
+        office.excuses("the refund of a pass that expires before the start waits", expires_first)
         or office.excuses("a new price waits for a pending change", booking.get("approved_place")),
         "a booking is refunded at once",
         booking,

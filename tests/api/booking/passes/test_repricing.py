@@ -88,6 +88,17 @@ async def test_mistaken_flat_rate_does_not_refund_a_pass_that_has_expired(office
     ]
 
 
+async def test_pack_that_expires_during_a_flat_rate_still_pays_for_a_booking_after_it(office):
+    await office.grant(4, unit="desk_hour", expires_on=office.day(1))
+    booking = await office.book(3, slots=4)
+    await by_own_limits(office, on=True)
+    await office.go_to(2, 9)
+    await by_own_limits(office, on=False)
+    assert await will_cost(office, booking) is None
+    await office.go_to(3, 11)
+    assert await billed(office, 0, 5) == {"alice": (4, 0)}
+
+
 async def test_room_in_a_charged_zone_stays_paid_under_a_flat_rate(office):
     await change_space(office, f"/seats/{ROOM}", {"kind": "room", "capacity": 4, "zone": "rooms"})
     await office.set(zone_rules=[{"zone": "rooms", "groups": [], "passes_required": True}])
