@@ -2,6 +2,7 @@
 
 import pytest
 
+from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.booking.bookings.model import BookingAffected, CancelBooking
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.spaces.spaces.model import (
@@ -93,3 +94,15 @@ def test_desk_booked_after_joining_pauses_the_entry_from_rules_version_13(versio
     send_ok(office, CancelBooking("taken"), "bob")
     assert office.state.waitlist.by_id["entry"].status == status
     assert_valid_and_restorable(office)
+
+
+@pytest.mark.parametrize(("version", "live_bookings"), [(12, 1), (13, 0)])
+def test_handed_over_seat_ends_the_receivers_wait_for_it_from_rules_version_13(version, live_bookings):
+    office = StaffedOffice(version=version)
+    office.booked()
+    office.wait("entry", office.booking("promoted", "A1", TEN, 1), user="bob")
+    send_ok(office, TransferHoldings("ann", "bob", False, ("handed", "spare")), "root")
+    send_ok(office, CancelBooking("handed"), "bob")
+    drain(office)
+    statuses = [booking.status for booking in office.state.bookings.by_id.values()]
+    assert statuses.count("confirmed") == live_bookings
