@@ -348,7 +348,10 @@ def open_branch_in_the_west(office, random):
 @action(2)
 def set_last_day(office, random):
     last_day = random.choice((None, *(str(office.today + ahead * DAY) for ahead in (0, 1, 5, 12, 20))))
-    office.send("POST", f"{_user(office, _person(office, random))}/last-day", {"last_day": last_day})
+    login = _person(office, random)
+    if last_day != office.profile(login).get("last_day"):  # Repeating a list's date tells nobody.
+        office.last_days_told[login] = last_day
+    office.send("POST", f"{_user(office, login)}/last-day", {"last_day": last_day})
 
 
 @action(1)

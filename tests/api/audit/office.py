@@ -60,6 +60,7 @@ class Office:
         self.givers = {}  # By a booking's id, the people who handed it over.
         self.of_deleted = []  # Deleted people, with the begun bookings that had been handed over to them.
         self.unpaid = {}  # What each booking had paid, if it lacked passes at the last look before its start.
+        self.last_days_told = {}  # By login, the last day that an administrator has set.
         self.disrupted = defaultdict(set)  # By date, the seats that were closed or out of service.
         self._open()
 

@@ -153,7 +153,8 @@ class PaidOnce:
         flat = {False} if is_charged_anyway else self.flat[day, login]
         stays_paid = self.was_in_company.intersection(office.givers.get(booking["id"], ()))
         if office.excuses("a desk after a last day", unit != "room_hour" and office.is_gone_on(login, day)):
-            return 0, 0 if office.is_blocked(login) else full
+            is_freed = office.is_blocked(login) and not self._was_checked_in(booking)
+            return 0, 0 if is_freed else full
         if flat == {True} and self.blocked[day, login] == {False} and not office.is_gone_on(login, day):
             office.reached["used time lies in a flat rate"] += 1
             return 0, full if office.excuses("a company's hours stay with a booking", stays_paid) else 0
@@ -187,11 +188,16 @@ class PaidOnce:
         if office.excuses("a fixed desk began or ended that day", True in is_own):
             return full
         if office.excuses("locked out by a last day", block and block.last_day and block.until):
-            return 0 if str(date_of(booking)) > block.last_day else full
+            is_refunded = str(date_of(booking)) > block.last_day and not self._was_checked_in(booking)
+            return 0 if is_refunded else full
         is_unpaid = booking["id"] in office.unpaid and terms.was_blocked_at_start(login, booking)
         if office.excuses("unpaid, and blocked at its start", is_unpaid):
             return office.unpaid[booking["id"]] if block else full
         return None
+
+    def _was_checked_in(self, booking):
+        steps = self.office.read(f"bookings/{booking['id']}/history")["items"]
+        return any(step["kind"] == "checked-in" for step in steps)
 
     def _has_prepaid_day(self, day, login):
         """One desk day pays for all of a person's desks on a date, also if it was imported as paid."""
@@ -275,7 +281,7 @@ class PaidOnce:
             office.reached["not covered"] += bool(listed)
 
     def _check_leavers(self):
-        """Nothing is billed after a last day, except one's own meeting and what staff sell afterwards."""
+        """Nothing is billed after a last day, except one's own meeting, a used desk and what staff sell afterwards."""
         office = self.office
         _, rows = office.report(FIRST_DAY - DAY, HORIZON)
         for login in office.people:
@@ -287,6 +293,9 @@ class PaidOnce:
             meetings.update(
                 each["approved_place"]["starts_at"][:10] for each in own if each.get("approved_place")
             )
+            used_desks = {
+                str(date_of(each)) for each in own if each["seat_id"] != ROOM and self._was_checked_in(each)
+            }
             billed = [
                 fee
                 for fee in (*row.get("flat_rates", ()), *row.get("fixed_desks", ()))
@@ -300,6 +309,11 @@ class PaidOnce:
                 and not office.excuses(
                     "a leaver's own meeting is billed",
                     (sale["kind"], sale["unit"]) == ("not_covered", "room_hour") and sale["date"] in meetings,
+                )
+                and not office.excuses(
+                    "a desk at which a leaver checked in is billed",
+                    (sale["kind"], sale["unit"]) == ("not_covered", office.desk_unit)
+                    and sale["date"] in used_desks,
                 )
             ]
             office.require(not billed, "nothing is billed after a last day", (login, last_day, billed))

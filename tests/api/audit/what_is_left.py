@@ -58,13 +58,17 @@ def _is_after_told_day(office, login, booking):
     listed = office.profile(login).get("last_day")
     if not listed or listed >= str(date_of(booking)):
         return False
-    if listed < str(office.today) or office.is_blocked(login):
+    if listed < str(office.today) or office.profile(login).get("desks_end_at"):
         return True
+    if office.is_blocked(
+        login
+    ):  # A block by hand tells the member nothing, and leaves them no session to ask.
+        return office.last_days_told.get(login) == listed
     return office.read("me", login).get("last_day") == listed
 
 
 def _check_refund(office, booking):
-    expires_at = booking["paid"]["expires_at"]
+    expires_at = booking["paid"].get("expires_at")
     starts_at = datetime.fromisoformat(booking["starts_at"])
     expires_first = expires_at and datetime.fromisoformat(expires_at) <= starts_at
     office.require(
