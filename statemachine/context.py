@@ -49,6 +49,7 @@ class ApplyContext:
         "deferred_users",
         "events",
         "expiring",
+        "held_entries",
         "index",
         "may_start",
         "now_ms",
@@ -76,6 +77,8 @@ class ApplyContext:
         self.refunded_groups: dict[str, None] = {}
         # Users whose waitlist entries were all deferred since the last call of `allow`.
         self.deferred_users: set[str] = set()
+        # The ids of the waitlist entries that are skipped while a series moves.
+        self.held_entries: tuple[str, ...] = ()
 
     def allow(self, work: int) -> None:
         """Start a new allowance: the budget is exhausted after `work` more units."""

@@ -36,6 +36,8 @@ def is_paused(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> b
     """Return whether another seat of the user, during the entry's time, rules out a promotion."""
     if tables.version < gates.BOOKING_PAUSES_WAIT:
         return _was_seated(tables, context, waiter)
+    if waiter.id in context.held_entries:
+        return True
     for place in _booked_places(tables, context, waiter):
         if (waiter.is_late or _is_new(tables, place, waiter)) and _is_usable(tables, place, waiter):
             return True

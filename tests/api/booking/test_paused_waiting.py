@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.support.passes import PassOffice, change_space
-from tests.api.support.paths import BOOKINGS
+from tests.api.support.paths import BOOKINGS, SERIES
 
 ASSIGNMENTS = "/api/v1/spaces/hq/assignments"
 WAITLIST = "/api/v1/waitlist"
@@ -83,6 +83,31 @@ async def test_move_into_the_awaited_time_pauses_the_entry(office):
     assert not (await join(office))["second_seat"]
     await office.post(f"{booking}/move", {"starts_at": office.place(1)["starts_at"]}, office.alice)
     assert await state_once_free(office) == "paused"
+
+
+async def pause_by_series(office, first):
+    """Wait for A1 in two days from 10:00 to 15:00, and book two dates at A2. Return the series' path."""
+    office.taken = await office.book(2, token=office.bob)
+    await office.post(WAITLIST, office.place(2, slots=5), office.alice, 201)
+    dates = office.place(first, seat="A2", rrule="FREQ=DAILY;COUNT=2")
+    series = await office.post(SERIES, dates, office.alice, 201)
+    assert await state_once_free(office) == "paused"
+    return f"{SERIES}/{series['id']}"
+
+
+@pytest.mark.parametrize(("first", "new_first"), [(1, 2), (2, 1)])
+async def test_entry_stays_paused_while_a_series_moves_another_date_to_its_time(office, first, new_first):
+    series = await pause_by_series(office, first)
+    await office.post(f"{series}/move", {"date": office.day(new_first)}, office.alice)
+    assert await state_of_entry(office) == "paused"
+
+
+async def test_entry_resumes_if_the_series_other_date_cannot_move_to_its_time(office):
+    series = await pause_by_series(office, 1)
+    await office.book(2, 14, "A3", token=office.bob)
+    change = {"date": office.day(2), "seat_id": "A3", "time": "14:00"}
+    await office.post(f"{series}/move", change, office.alice)
+    assert await state_of_entry(office) == "promoted"
 
 
 @pytest.mark.parametrize(("hours", "state"), [((11, 12), "promoted"), ((13, 14), "paused")])
