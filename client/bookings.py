@@ -178,7 +178,7 @@ class Bookings(BaseClient):
         return await self._write(f"{_booking_path(booking_id)}/note", body, Booking, key=key, signed=True)
 
     async def approve(self, booking_id: str, *, if_match: str = "", key: str | None = None) -> Booking:
-        """Approve a requested booking; for staff and administrators. `if_match` is the revision that was seen.
+        """Approve a requested booking; for staff and administrators. `if_match` is the shown revision.
 
         Raises Refused: "not-requested", "forbidden", "revision-changed".
         """

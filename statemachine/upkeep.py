@@ -75,7 +75,7 @@ def _has_expired_rows(tables: Tables) -> bool:
 
 
 def after_commands(tables: Tables, context: ApplyContext) -> None:
-    """Store earlier settings, settle new prices, and advance the sinks' cursors past the events to be evicted."""
+    """Store earlier settings, settle new prices, and advance the sinks' cursors past events to evict."""
     replaced = tables.past.replaced
     replaced.is_open = False
     if replaced.has_records:

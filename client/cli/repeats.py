@@ -67,7 +67,7 @@ async def earlier_booking(client: Client) -> WrittenBookingView | None:
 
 
 async def unless_done[T](client: Client, work: Callable[[Client], Awaitable[T]]) -> T:
-    """Run `work`. Raise `AlreadyDone` if the command removes something, and an earlier attempt has done so."""
+    """Run `work`. Raise `AlreadyDone` if the command removes something, and an earlier attempt did so."""
     try:
         return await work(client)
     except (Refused, click.ClickException) as error:

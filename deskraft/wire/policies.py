@@ -1,4 +1,4 @@
-"""Declares each booking limit: its field in responses, its option, its control on the page, and its refusal."""
+"""Declares each booking limit: its field, its option, its control on the page, and its refusal."""
 
 from typing import Annotated, Any, Literal, get_args
 

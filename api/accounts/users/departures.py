@@ -53,7 +53,7 @@ async def set_last_day(context: RequestContext, body: LastDayBody) -> web.Respon
 
 
 async def _repeats_listed_day(context: RequestContext, command: SetLastDay, body: LastDayBody) -> bool:
-    """Return whether a new request repeats a list's date, which the command would make the administrator's."""
+    """Return whether a new request repeats a list's date, which would become the administrator's."""
     state, _admin = await require_admin(context)
     departure = state.departures.by_user.get(command.user_id)
     if departure is None or not departure.by_list or departure.last_day != command.last_day:

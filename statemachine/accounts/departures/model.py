@@ -50,7 +50,7 @@ class Departure(Record, frozen=True):
 class Lockout(Record, frozen=True):
     """The block of a leaver who has returned, while its desk bookings are being refunded.
 
-    `unchecked` is how many of the user's bookings, counted from the oldest, are yet to be examined at `due_ms`.
+    `unchecked` is how many of the user's bookings, from the oldest, are yet to be examined at `due_ms`.
     """
 
     user_id: str

@@ -16,7 +16,7 @@ class OpenRequest(Record, frozen=True):
 
 
 class AnswerRequest(Record, frozen=True, tag=76):
-    """Approve or decline a requested booking, as staff of its space. The reason is stored in the booking's history.
+    """Approve or decline a requested booking, as staff of its space. The history keeps the reason.
 
     If `revision` is set and the request has changed since, the command is refused with `booking-changed`.
     """

@@ -12,13 +12,13 @@ class AttendeeEdit(Record, frozen=True):
 
 
 class NewSubject(Record, frozen=True):
-    """A meeting's new title. An empty text clears the title, so a bare string would look like an unused field."""
+    """A meeting's new title. An empty text clears it, so a bare string would look like an unused field."""
 
     text: str
 
 
 class EditAttendees(Record, frozen=True, tag=760):
-    """Add and remove attendees of a room booking. The other attendees stay, and so does the title without `subject`."""
+    """Add and remove attendees of a room booking. The others stay. Only `subject` changes the title."""
 
     booking_id: str
     edit: AttendeeEdit

@@ -40,7 +40,7 @@ class _Draw(NamedTuple):
 def debts_of(tables: Tables, account: PassAccount, member_id: str = "") -> Debts:
     """Return what will become of an account's advances.
 
-    With `member_id`, only that member's coming refunds count. A member's own balance asks so, because its cost
+    With `member_id`, only that member's coming refunds count. A member's balance asks so, because its cost
     must not depend on what colleagues have booked.
     """
     advanced = Counter({advance.day: advance.amount for advance in account.advances})

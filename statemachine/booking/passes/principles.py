@@ -163,7 +163,7 @@ def change_costs_what_it_adds(
 
 
 def _on_own_desk(tables: Tables, added: Dues, full: Dues, booking: Booking) -> Dues:
-    """Return the part of `added` that the booking holds on its owner's fixed desk. No other seat keeps it free."""
+    """Return the part of `added` that the booking holds on its owner's fixed desk, and is free only there."""
     own = difference(full, without_own_desk(tables, full, booking.user_id, booking.seat_id))
     return within(intersection(added, own), booking.start_cell, booking.end_cell)
 

@@ -102,7 +102,7 @@ def lost_cells(tables: Tables, desk: Assignment, start_cell: int, end_cell: int)
 
 
 def _replaced_cells(tables: Tables, user_id: str, start_cell: int, end_cell: int, but: Booking | None) -> int:
-    """Return the bitmap of the cells in which the user has a working desk that passes would otherwise pay for.
+    """Return the cells, as a bitmap, in which the user has a working desk that would otherwise cost passes.
 
     A marked booking does not count, because it may be unpaid. It is priced again anyway.
     """

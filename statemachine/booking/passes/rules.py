@@ -215,7 +215,7 @@ def _serve_credited(tables: Tables, context: ApplyContext, lines: list[LedgerLin
 
 
 def _serve_accounts(tables: Tables, context: ApplyContext, keys: list[AccountKey]) -> None:
-    """Retry the holders' waitlist entries. Unpaid bookings go first, and their round then retries the entries."""
+    """Retry the holders' waitlist entries. If unpaid bookings go first, their round retries the entries."""
     keys = [key for key in keys if not tables.rounds.is_running(key.user_id, key.group_id)]
     user_ids = [key.user_id for key in keys]
     group_ids = [key.group_id for key in keys if key.group_id]

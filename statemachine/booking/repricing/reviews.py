@@ -76,7 +76,7 @@ def _changed_desks(tables: Tables) -> Iterator[Assignment]:
 
 
 def _review_desk(tables: Tables, context: ApplyContext, desk: Assignment) -> None:
-    """Start the review of a fixed desk. An unfinished one begins again, so that a holder cannot pile them up."""
+    """Start the review of a fixed desk. An unfinished review begins again, so that none pile up."""
     tables.meter.charge(ROW_WORK)
     booking_ids = tables.bookings.by_user.get(desk.user_id)
     if booking_ids and reach_of(desk) * CELL_MS > tables.now_ms:
@@ -170,7 +170,7 @@ def _has_changed(tables: Tables, review: FlatRateReview, booking: Booking) -> bo
 def _has_desk_changed(tables: Tables, earlier: Assignment, booking: Booking) -> bool:
     """Return whether a fixed desk has ceased to pay for some of a place, or now pays in place of passes.
 
-    A replacement that has paid only for its other time is not marked, so that an early repair changes nothing.
+    A replacement that has paid only for its other time is not marked, so an early repair changes nothing.
     """
     if tables.spaces.is_room(booking.space_id, booking.seat_id):
         return False

@@ -40,7 +40,7 @@ def begin(tables: Tables, context: ApplyContext) -> None:
 
 
 def fire_started(tables: Tables, context: ApplyContext) -> None:
-    """Fire the timers of the rounds that this entry has started, while the whole entry is under one allowance.
+    """Fire the timers of the rounds that this entry has started, while the entry is under one allowance.
 
     So a read after an ordinary sale or change shows its effect. Any other round waits for the next entry.
     """
@@ -95,7 +95,7 @@ def _try_to_settle(tables: Tables, context: ApplyContext, booking: Booking) -> N
 
 
 def _pay(transaction: Transaction, bill: Payment) -> bool:
-    """Return whether a bill could be settled. An approved place goes first, as its hours pay for the request too."""
+    """Try to settle a bill. An approved place goes first, because its hours pay for the request too."""
     if bill.approved_dues:
         if settle(transaction, replace(bill, dues=bill.approved_dues, approved_dues=())) is not None:
             return False
@@ -140,7 +140,7 @@ def _may_lose_passes(transaction: Transaction, booking: Booking) -> bool:
 
 
 def unpaid_of(tables: Tables, user_id: str, now_ms: int, unit: Unit) -> int:
-    """Return what the user's coming bookings have yet to pay in a unit, without desks that a last day frees."""
+    """Return what the user's coming bookings lack in a unit, without desks that a last day frees."""
     context, is_desk = ApplyContext(0, now_ms), UNITS[unit].seat_kind == "desk"
     lacking: Counter[Item] = Counter()
     for start_cell, booking_id in tables.bookings.marked.of(user_id):

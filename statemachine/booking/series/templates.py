@@ -1,7 +1,8 @@
 """Keeps a series' own title and people, which an extension copies. Applies from rules version 13 on.
 
-The dates of a new series are all alike, so the template is stored just before the first change of a title or a
-list. An older series gets its template in the same way. From then on, only changes through the series alter it.
+The dates of a new series are all alike, so the template is stored just before the first change of a title or
+a list. An older series gets its template in the same way. From then on, only changes through the series alter
+it.
 """
 
 from msgspec.structs import replace
@@ -44,7 +45,7 @@ def store(tables: Tables, context: ApplyContext, template: SeriesTemplate) -> No
 
 
 def forget_people(tables: Tables, context: ApplyContext, booking: Booking) -> None:
-    """Delete the people of the booking's series once no date has a list, so that no name outlives the lists."""
+    """Delete the people of the booking's series once no date has a list, so that no name outlives them."""
     series = tables.bookings.series_of(booking) if tables.meetings.templates else None
     if series is None or (template := tables.meetings.templates.get(series.id)) is None:
         return

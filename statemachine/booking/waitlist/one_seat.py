@@ -106,14 +106,14 @@ def _meets(place: Booking | Alternative, start_cell: int, end_cell: int) -> bool
 
 
 def _is_usable(tables: Tables, place: Booking, waiter: WaitlistEntry) -> bool:
-    """Return whether a place loses none of the entry's time to a closure or an outage, and is large enough."""
+    """Return whether a place loses none of the entry's time to a closure or outage, and is large enough."""
     lost = lost_ranges(tables, place)
     loses_time = any(start < waiter.end_cell and waiter.want.start_cell < end for start, end in lost)
     return not loses_time and not is_overfull(tables, place)
 
 
 def _is_new(tables: Tables, place: Booking, waiter: WaitlistEntry) -> bool:
-    """Return whether the user got this seat from the waitlist or, for some of the entry's time, after joining.
+    """Return whether this seat came from the waitlist or, for some of the entry's time, after joining.
 
     The history decides, because a note or an approval changes the booking's revision too.
     """

@@ -10,7 +10,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 def follow_seats(
     tables: Tables, context: ApplyContext, space: Space, seats: Sequence[SeatDetails], actor_id: str
 ) -> None:
-    """Move the images of the floors that these new details rename. Call this before the details are stored."""
+    """Move the images of the floors that these new details rename. Call this before storing the details."""
     pictures = tables.spaces.pictures.get(space.id)
     if not pictures:
         return

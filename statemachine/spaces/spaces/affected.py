@@ -124,7 +124,7 @@ def _cancel_approved(
 
 
 def _plain_request(tables: Tables, booking: Booking, approved: Booking) -> OpenRequest:
-    """Return a pending change's request without its approved place, whose start may have been its deadline."""
+    """Return a pending change's request without its approved place, whose start may be its deadline."""
     request = tables.requests.open[booking.id]
     due_ms = request.due_ms
     if due_ms == approved.start_cell * CELL_MS:

@@ -75,7 +75,7 @@ def touched_places(
     closing: Collection[str],
     shrunk: Collection[str],
 ) -> list[Booking]:
-    """Return the booking's places that the change touches. The last arguments are its `seat_ids` and `shrunk`."""
+    """Return the booking's places that the change touches. `closing` and `shrunk` are its seat ids."""
     touched = []
     for place in places_of(tables, booking):
         if place.status not in LIVE or place.end_cell * CELL_MS <= context.now_ms:
@@ -88,7 +88,7 @@ def touched_places(
 
 
 def fate_of(tables: Tables, change: PendingChange, booking: Booking) -> OnAffected | None:
-    """Return whether the change keeps or cancels a booking that it touches, or None if the booking is newer."""
+    """Return whether the change keeps or cancels a booking that it touches, or None for a newer booking."""
     if tables.version >= gates.PENDING_CHANGES_FIRST:
         step = placing_step(tables, booking)
         placed_ms = step.at_ms

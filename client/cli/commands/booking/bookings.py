@@ -363,7 +363,7 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
 
 
 async def _waits_during(client: Client, cancelled: Booking) -> list[str]:
-    """Return a line for each waitlist entry of the booking's owner that goes on, or was served, at its time."""
+    """Return a line for each waitlist entry of the owner that goes on, or was served, at that time."""
     try:
         entries = await client.waitings(user_id=cancelled.user_id) if cancelled.user_id else []
     except NoNodeAnswers, Refused:
