@@ -153,7 +153,22 @@ def unpaid_of(tables: Tables, user_id: str, now_ms: int, unit: Unit) -> int:
         if is_desk and _is_after_last_day(tables, context, booking):
             continue
         if (bill := _early_bill(tables, booking)) is not None:
-            lacking.update(amounts(of_unit(_added(tables, booking, bill), unit)))
+            lacking.update(_lacking(tables, booking, bill, unit))
     if is_per_date(unit):
         return sum((user_id, item.space_id, item.day) not in tables.passes.paid_days for item in lacking)
     return lacking.total()
+
+
+def _lacking(tables: Tables, booking: Booking, bill: Payment, unit: Unit) -> dict[Item, int]:
+    """Return what a booking has yet to pay. A pending change's passes pay for either of its places."""
+    added = amounts(of_unit(_added(tables, booking, bill), unit))
+    if not (added and bill.approved_dues):
+        return added
+    missing = _dearer_place(bill, unit) - _dearer_place(bills.payment_of(tables, booking), unit)
+    if missing <= 0:
+        return {}
+    return added if is_per_date(unit) else {min(added): missing}
+
+
+def _dearer_place(payment: Payment, unit: Unit) -> int:
+    return max(sum(amounts(of_unit(dues, unit)).values()) for dues in (payment.dues, payment.approved_dues))

@@ -8,7 +8,7 @@ from collections import Counter
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 
-from tests.api.audit.office import ROOM, ROUNDING, date_of, holder_of, span_of
+from tests.api.audit.office import HOUR, ROOM, ROUNDING, date_of, holder_of, span_of
 
 UNDO_TIME = timedelta(minutes=5)
 
@@ -16,9 +16,13 @@ UNDO_TIME = timedelta(minutes=5)
 def check(office):
     """Check the coming bookings whose price has changed, and the balances that name them."""
     waiting = {}  # By owner, unit and what one pass pays for.
+    undecided = Counter()  # By owner and unit, the most that approved places may add.
     for login, booking in office.live_bookings():
         if span_of(booking)[0] <= office.now:
             continue
+        if booking["approved_place"]:
+            unit = "room_hour" if booking["seat_id"] == ROOM else office.desk_unit
+            undecided[login, unit] += _surplus_of_approved_place(booking, unit)
         office.unpaid.pop(booking["id"], None)
         if not (price := booking["will_cost"]):
             continue
@@ -39,8 +43,19 @@ def check(office):
         own = [each for each in _balances(office, login) if holder_of(each) == login]
         named = {each["unit"]: each.get("unpaid", 0) for each in own}
         for unit in {*due, *named}:
-            agree = abs(due[unit] - named.get(unit, 0)) < ROUNDING
+            surplus = named.get(unit, 0) - due[unit]
+            agree = abs(surplus) < ROUNDING or office.excuses(
+                "a pending change counts at its dearer place", 0 < surplus < undecided[login, unit] + ROUNDING
+            )
             office.require(agree, "the balance names unpaid bookings", (login, due, named))
+
+
+def _surplus_of_approved_place(booking, unit):
+    """Return by how much a pending change's approved place, at the full price, exceeds its request."""
+    start, end = span_of(booking["approved_place"])
+    full = 1 if unit == "day" else (end - start) / HOUR
+    requested = max((cost["amount"] for cost in (booking["paid"], booking["will_cost"]) if cost), default=0)
+    return max(0, full - requested)
 
 
 def _balances(office, login):

@@ -233,3 +233,19 @@ async def test_unpaid_pending_change_needs_passes_for_its_longer_place(office, a
     assert await office.totals("balance", "unpaid") == [2, 0]
     await office.post(f"{booking}/{answer}", {})
     assert await office.totals("balance", "unpaid") == [left, 0]
+
+
+async def test_unpaid_approved_place_counts_what_its_request_has_paid(office):
+    await change_space(office, "/seats/A2", {"zone": "quiet"})
+    await office.set(zone_rules=[{"zone": "quiet", "groups": [], "approval_minutes": 6000}])
+    await set_flat_rate(office, office.alice_id)
+    booking = await office.book(3, slots=4)
+    await set_flat_rate(office, office.alice_id, on=False)
+    await sell(office, 1)
+    later = {"seat_id": "A2", "slots": 1, "starts_at": f"{office.day(4)}T10:00:00+03:00"}
+    await office.post(f"{booking}/move", later, office.alice)
+    assert await office.totals("balance", "unpaid") == [0, 3]
+    await office.post(f"{booking}/decline", {})
+    await office.go_to(1, 9)
+    await sell(office, 3)
+    assert await office.totals("balance", "unpaid") == [0, 0]
