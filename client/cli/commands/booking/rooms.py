@@ -322,15 +322,16 @@ async def _listed_as(client: Client, bookings: Sequence[Booking], name: str) -> 
     """Return the one attendee of these bookings who has this name, address or login."""
     attendees = [attendee for booking in bookings for attendee in booking.attendees]
     matches = [attendee for attendee in attendees if name in (attendee.name, attendee.email)]
-    if not matches and (person := await named(client, await client.rooms.find_people(name), name)):
+    person = None if matches else await named(client, await client.rooms.find_people(name), name)
+    if person:
         matches = [attendee for attendee in attendees if attendee.user_id == person.id]
     if not matches:
         repeats.note_removal()
         repeats.note_unknown_name()
-    if len({attendee.user_id or (attendee.email or "").lower() for attendee in matches}) != 1:
-        raise click.UsageError(
-            f"{name} is on the list more than once" if matches else f"{name} is not on the list"
-        )
+        error_type = click.UsageError if person else click.ClickException  # An unknown name is a refusal.
+        raise error_type(f"{name} is not on the list")
+    if len({attendee.user_id or (attendee.email or "").lower() for attendee in matches}) > 1:
+        raise click.UsageError(f"{name} is on the list more than once")
     return _as_invitee(matches[0])
 
 

@@ -101,3 +101,10 @@ async def test_cli_search_suggests_nearest_times_and_explains_missing_users(run)
     assert "deskraft directory everyone" in await run("room", "people", "bo")
     await run("directory", "everyone", status=1)
     assert "You have opted out" in await run("directory", "--unlisted")
+
+
+@pytest.mark.parametrize(("name", "status"), [("Nobody", 1), ("bob", 2)])
+async def test_removing_unknown_name_is_refused_and_uninvited_user_is_usage_error(run, name, status):
+    booking = json.loads(await run("room", "book", *WHEN, "--guest", "Vera", "--json"))
+    output = await run("room", "invite", booking["id"], "--remove", name, status=status)
+    assert f"{name} is not on the list" in output
