@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 lazy from urllib.parse import urlsplit
 
 import click
@@ -18,22 +17,23 @@ DEFAULT_DAYS, MAX_DAYS = 397, 825  # Duplicated from `node.config.authority`, wh
 _LOOPBACK = ("127.0.0.1", "::1")
 
 
-def _with_folder[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    command = click.option(
-        "--days",
-        type=click.IntRange(1, MAX_DAYS),
-        default=DEFAULT_DAYS,
-        show_default=True,
-        help="How many days the nodes' certificates are valid.",
-    )(command)
-    return click.option(
+_with_folder = context.stacked(
+    click.option(
         "--dir",
         "folder",
         type=click.Path(path_type=Path, file_okay=False),
         default=Path("certs"),
         show_default=True,
         help="The CA's folder.",
-    )(command)
+    ),
+    click.option(
+        "--days",
+        type=click.IntRange(1, MAX_DAYS),
+        default=DEFAULT_DAYS,
+        show_default=True,
+        help="How many days the nodes' certificates are valid.",
+    ),
+)
 
 
 @click.group()
@@ -52,14 +52,7 @@ def certs() -> None:
 
 
 @certs.command("init")
-@click.option(
-    "--config",
-    "config_path",
-    type=click.Path(path_type=Path),
-    default=Path("cluster.yml"),
-    show_default=True,
-    help="The configuration whose nodes get certificates.",
-)
+@context.config_option(help="The configuration whose nodes get certificates.")
 @_with_folder
 @context.everywhere
 def init(config_path: Path, folder: Path, days: int) -> None:

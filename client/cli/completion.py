@@ -6,6 +6,7 @@ permission) it silently offers nothing. An argument gets completion from its typ
 
 from collections.abc import AsyncIterator, Callable, Sequence
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any
 lazy import asyncio
 
@@ -220,6 +221,11 @@ class _Having(click.ParamType[str]):
 
 
 HAVING = _Having()
+
+# Options with completion that several commands have. Each command adds its own help.
+date_option = partial(click.option, type=DATE, metavar="YYYY-MM-DD")
+having_option = partial(click.option, "--with", "having", multiple=True, type=HAVING, metavar="WHAT")
+space_option = partial(click.option, "--space", "space_id", metavar="ID", type=SPACE)
 
 
 def parted(having: Sequence[str]) -> tuple[list[str], list[str]]:

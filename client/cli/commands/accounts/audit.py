@@ -39,13 +39,7 @@ def _export_audit(path: Path, after: int) -> None:
 
 @click.command()
 @click.option("--subject", metavar="ID", default="", help="Only actions on this id.")
-@click.option(
-    "--limit",
-    type=click.IntRange(1, MAX_AUDIT_SHOWN),
-    default=50,
-    show_default=True,
-    help="The maximum number to show.",
-)
+@context.limit_option(type=click.IntRange(1, MAX_AUDIT_SHOWN))
 @click.option("--cursor", default="", help="The `next` cursor of the previous page.")
 @click.option(
     "--export",

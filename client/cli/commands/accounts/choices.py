@@ -14,13 +14,7 @@ lazy from deskraft.wire.bookings import ListingView, PersonView
 @click.command()
 @click.option("--add", metavar="SEAT", type=completion.SEAT, help="Put this seat first.")
 @click.option("--remove", metavar="SEAT", type=completion.SEAT, help="Remove this seat.")
-@click.option(
-    "--space",
-    "space_id",
-    metavar="ID",
-    type=completion.SPACE,
-    help="The space, if several spaces have that seat.",
-)
+@completion.space_option(help="The space, if several spaces have that seat.")
 @context.writing
 def favourites(add: str | None, remove: str | None, space_id: str | None) -> None:
     """Show or change your favourite seats.

@@ -3,9 +3,7 @@
 import io
 import re
 import shlex
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 lazy import csv
 
 import click
@@ -21,21 +19,16 @@ lazy from deskraft.client.private_files import write_private
 _FORMULA = re.compile(r"""(^|[,;\t\r\n])(?=[\s"']*+[=+\-@＝＋－＠])""")
 
 
-def sending_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    """Add the --language and --links options to a command, as the parameters `language` and `links_file`."""
-    command = click.option(
+# Adds the --language and --links options to a command, as the parameters `language` and `links_file`.
+sending_options = context.stacked(
+    context.language_option(help="Language of the invitation emails."),
+    click.option(
         "--links",
         "links_file",
         type=click.Path(dir_okay=False, path_type=Path),
         help="Write the links that are not mailed to this CSV file, instead of printing them.",
-    )(command)
-    return click.option(
-        "--language",
-        type=click.Choice(["en", "ru"]),
-        default="en",
-        show_default=True,
-        help="Language of the invitation emails.",
-    )(command)
+    ),
+)
 
 
 @click.command()

@@ -139,13 +139,7 @@ invitation.add_command(personal_invitations.accept)
 @click.option(
     "--mail", "address", metavar="ADDRESS", default="", help="Email the invitation to this address."
 )
-@click.option(
-    "--language",
-    type=click.Choice(["en", "ru"]),
-    default="en",
-    show_default=True,
-    help="Language of the email.",
-)
+@context.language_option(help="Language of the email.")
 @click.option("--name", default="", help="The invited person's name.")
 @click.option(
     "--staff",
@@ -241,13 +235,7 @@ def withdraw(invitation_id: str) -> None:
 
 @invitation.command()
 @click.argument("address")
-@click.option(
-    "--language",
-    type=click.Choice(["en", "ru"]),
-    default="en",
-    show_default=True,
-    help="Language of the email.",
-)
+@context.language_option(help="Language of the email.")
 @context.writing
 def ask(address: str, language: str) -> None:
     """Have an invitation mailed to your ADDRESS.

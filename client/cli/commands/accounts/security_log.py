@@ -39,9 +39,7 @@ def security_log() -> None:
 )
 @click.option("--address", default="", help="The records from an IP address. For administrators.")
 @click.option("--what", default="", help="Only this kind, such as log-in-failed.")
-@click.option(
-    "--limit", type=click.IntRange(1, 200), default=50, show_default=True, help="The maximum number to show."
-)
+@context.limit_option(type=click.IntRange(1, 200))
 @click.option("--cursor", default="", help="The `next` cursor of the previous page.")
 @context.everywhere
 def show(everybody: bool, who: str | None, address: str, what: str, limit: int, cursor: str) -> None:

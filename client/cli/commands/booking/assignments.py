@@ -26,9 +26,7 @@ _WHICH = click.option(
     metavar="ID",
     help="Which fixed desk, if you have several or act for another user.",
 )
-_WHERE = click.option(
-    "--space", "space_id", metavar="ID", type=completion.SPACE, help="The space of the fixed desk."
-)
+_WHERE = completion.space_option(help="The space of the fixed desk.")
 
 
 @click.group()

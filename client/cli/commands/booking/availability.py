@@ -10,19 +10,8 @@ lazy from deskraft.client._async_client import Client
 
 
 @click.command()
-@click.option(
-    "--space",
-    "space_id",
-    metavar="ID",
-    type=completion.SPACE,
-    help="Only this space. [default: all of them]",
-)
-@click.option(
-    "--date",
-    type=completion.DATE,
-    metavar="YYYY-MM-DD",
-    help="The space's local day. [default: today there]",
-)
+@completion.space_option(help="Only this space. [default: all of them]")
+@completion.date_option("--date", help="The space's local day. [default: today there]")
 @click.option("--map", "as_map", is_flag=True, help="Draw the plan of the space at one time.")
 @click.option(
     "--time",
@@ -31,14 +20,7 @@ lazy from deskraft.client._async_client import Client
     metavar="HH:MM",
     help="With --map: the time to show. [default: now, or the first slot of the day]",
 )
-@click.option(
-    "--with",
-    "having",
-    multiple=True,
-    type=completion.HAVING,
-    metavar="WHAT",
-    help="Only seats that have this, such as monitor or 'screen>=27'.",
-)
+@completion.having_option(help="Only seats that have this, such as monitor or 'screen>=27'.")
 @context.everywhere
 def seats(
     space_id: str | None, date: str | None, as_map: bool, clock: str | None, having: tuple[str, ...]

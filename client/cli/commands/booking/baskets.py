@@ -46,13 +46,7 @@ def _wish(spaces: dict[str, Space], space_id: str | None, place: re.Match[str]) 
 
 @click.command()
 @click.argument("places", nargs=-1, required=True, callback=_places, metavar="'SEAT DATE TIME [xSLOTS]'…")
-@click.option(
-    "--space",
-    "space_id",
-    metavar="ID",
-    type=completion.SPACE,
-    help="The space, if several spaces have these seats.",
-)
+@completion.space_option(help="The space, if several spaces have these seats.")
 @context.writing
 def basket(places: list[re.Match[str]], space_id: str | None) -> None:
     """Book several seats, all or none.

@@ -109,7 +109,6 @@ for_person = click.option(
 )
 
 ANY = completion.ANY_SEAT
-DEFAULT_HISTORY_ITEMS = 50
 MAX_HISTORY_ITEMS = 10_000
 PAGE_ITEMS = 100
 SPACES_SECONDS = 2.0  # The timeout for fetching space names after the command's main request has finished.
@@ -123,25 +122,10 @@ async def _spaces(client: Client) -> dict[str, Space]:
 @click.argument("seat", type=completion.SEAT_AS_TYPED)
 @click.argument("date", type=completion.DATE, metavar="DATE")
 @click.argument("time", type=completion.TIME_OR_RANGE, metavar="TIME", required=False)
-@click.option(
-    "--space",
-    "space_id",
-    metavar="ID",
-    type=completion.SPACE,
-    help="The space, if several spaces have that seat.",
-)
-@click.option(
-    "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
-)
+@completion.space_option(help="The space, if several spaces have that seat.")
+@context.slots_option
 @click.option("--part", metavar="NAME", help="Instead of TIME: 'day', or the name of a part of the day.")
-@click.option(
-    "--with",
-    "having",
-    multiple=True,
-    type=completion.HAVING,
-    metavar="WHAT",
-    help="With 'any': only seats that have this, such as monitor or 'screen>=27'.",
-)
+@completion.having_option(help="With 'any': only seats that have this, such as monitor or 'screen>=27'.")
 @click.option(
     "--near", metavar="LOGIN", help="With 'any': close to this person, if they let you see where they sit."
 )
@@ -384,18 +368,8 @@ async def _waits_during(client: Client, cancelled: Booking) -> list[str]:
     type=click.Choice(["upcoming", "past"]),
     help="Only upcoming or only past bookings. [default: both]",
 )
-@click.option(
-    "--status",
-    type=click.Choice(["confirmed", "cancelled", "completed", "released", "requested", "declined"]),
-    help="Only bookings with this status.",
-)
-@click.option(
-    "--limit",
-    type=click.IntRange(1, MAX_HISTORY_ITEMS),
-    default=DEFAULT_HISTORY_ITEMS,
-    show_default=True,
-    help="The maximum number to show.",
-)
+@context.status_option
+@context.limit_option(type=click.IntRange(1, MAX_HISTORY_ITEMS))
 @click.option("--all", "everything", is_flag=True, help="Show all bookings, without a limit.")
 @click.option("--of", "login", metavar="LOGIN", help="Show the bookings of a user you can book for.")
 @context.everywhere

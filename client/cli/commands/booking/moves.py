@@ -12,12 +12,7 @@ lazy from deskraft.client._async_client import Client
 @click.command()
 @click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
 @click.option("--seat", type=completion.SEAT, help="Another seat in the same space.")
-@click.option(
-    "--date",
-    metavar="YYYY-MM-DD",
-    type=completion.DATE,
-    help="With --time: the new start, local to the space.",
-)
+@completion.date_option("--date", help="With --time: the new start, local to the space.")
 @click.option(
     "--time",
     metavar="HH:MM",

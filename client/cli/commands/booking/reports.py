@@ -29,20 +29,8 @@ LEADS = {
 
 @click.command()
 @click.argument("space_id", metavar="[SPACE]", required=False, type=completion.SPACE)
-@click.option(
-    "--from",
-    "first",
-    type=completion.DATE,
-    metavar="YYYY-MM-DD",
-    help="First day. [default: 29 days before the last]",
-)
-@click.option(
-    "--to",
-    "last",
-    type=completion.DATE,
-    metavar="YYYY-MM-DD",
-    help="Last day, included. [default: yesterday]",
-)
+@completion.date_option("--from", "first", help="First day. [default: 29 days before the last]")
+@completion.date_option("--to", "last", help="Last day, included. [default: yesterday]")
 @click.option(
     "--bookings", is_flag=True, help="Count bookings, people, no-shows and how far ahead they booked."
 )

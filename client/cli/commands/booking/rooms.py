@@ -34,7 +34,7 @@ _ONLY_KNOWN = (
     "An administrator can change that: deskraft directory everyone"
 )
 
-_space = click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="Only in this space.")
+_space = completion.space_option(help="Only in this space.")
 _minutes = click.option(
     "--minutes",
     type=click.IntRange(1, 1440),
@@ -55,13 +55,7 @@ _removed = click.option(
     metavar="NAME",
     help="Remove this attendee: a name or address on the list, or a login.",
 )
-_language = click.option(
-    "--language",
-    type=click.Choice(("en", "ru")),
-    default="en",
-    show_default=True,
-    help="Language of the emails to guests.",
-)
+_language = context.language_option(help="Language of the emails to guests.")
 
 
 @click.group()

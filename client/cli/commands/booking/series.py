@@ -74,6 +74,13 @@ def series() -> None:
     """
 
 
+_from_option = click.option(
+    "--from",
+    "from_booking_id",
+    metavar="BOOKING",
+    type=completion.BOOKING,
+    help="Only this booking and the later ones.",
+)
 dry_run_option = click.option("--dry-run", is_flag=True, help="Only show the dates and their clashes.")
 
 
@@ -117,16 +124,8 @@ def _planned_lines(planned: Planned, spaces: dict[str, Space]) -> list[str]:
     help="RFC 5545: daily, weekly or monthly, as FREQ=WEEKLY;BYDAY=TU,TH;COUNT=10 or …;UNTIL=YYYYMMDD",
 )
 @click.option("--free", is_flag=True, help="Skip the days that are taken. [default: all or none]")
-@click.option(
-    "--space",
-    "space_id",
-    metavar="ID",
-    type=completion.SPACE,
-    help="The space, if several spaces have that seat.",
-)
-@click.option(
-    "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
-)
+@completion.space_option(help="The space, if several spaces have that seat.")
+@context.slots_option
 @dry_run_option
 @for_person
 @context.writing
@@ -272,13 +271,7 @@ def series_show(series_id: str) -> None:
 
 @series.command("cancel")
 @click.argument("series_id", metavar="SERIES")
-@click.option(
-    "--from",
-    "from_booking_id",
-    metavar="BOOKING",
-    type=completion.BOOKING,
-    help="Only this booking and the later ones.",
-)
+@_from_option
 @click.option("--reason", default="", help="The reason, shown in the bookings' history.")
 @context.removing
 def series_cancel(series_id: str, from_booking_id: str | None, reason: str) -> None:
@@ -309,13 +302,7 @@ def series_cancel(series_id: str, from_booking_id: str | None, reason: str) -> N
     help="The new day of the first date that moves. The later dates follow it.",
 )
 @click.option("--slots", type=click.IntRange(min=1), help="How many slots in a row.")
-@click.option(
-    "--from",
-    "from_booking_id",
-    metavar="BOOKING",
-    type=completion.BOOKING,
-    help="Only this booking and the later ones.",
-)
+@_from_option
 @dry_run_option
 @context.writing
 def series_move(

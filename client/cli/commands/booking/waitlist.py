@@ -26,24 +26,9 @@ def waitlist() -> None:
 @click.argument("seat", type=completion.SEAT)
 @click.argument("date", type=completion.DATE, metavar="DATE")
 @click.argument("time", type=completion.TIME_OR_RANGE, metavar="TIME")
-@click.option(
-    "--space",
-    "space_id",
-    metavar="ID",
-    type=completion.SPACE,
-    help="The space. Required for 'any', and if several spaces have that seat.",
-)
-@click.option(
-    "--slots", type=click.IntRange(min=1), default=1, show_default=True, help="How many slots in a row."
-)
-@click.option(
-    "--with",
-    "having",
-    multiple=True,
-    type=completion.HAVING,
-    metavar="WHAT",
-    help="With 'any': only seats that have this, such as monitor or 'screen>=27'.",
-)
+@completion.space_option(help="The space. Required for 'any', and if several spaces have that seat.")
+@context.slots_option
+@completion.having_option(help="With 'any': only seats that have this, such as monitor or 'screen>=27'.")
 @for_person
 @context.writing
 def waitlist_join(

@@ -1,9 +1,8 @@
 """A node's addresses as an operator types them, in `init --host`, `cluster add` and `cluster move`."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from itertools import count
-from typing import Any
 lazy import ipaddress
 
 import click
@@ -24,19 +23,20 @@ def split_host(text: str) -> tuple[str, str | None, str | None]:
     return host.strip("[]"), api_port, raft_port
 
 
-def with_address_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    """Add `--host`, `--raft` and `--api` to a command."""
-    command = click.option(
-        "--api", metavar="HOST[:PORT]", help="The address for clients, if it is not that of --host."
-    )(command)
-    command = click.option(
-        "--raft", metavar="HOST[:PORT]", help="The address for the other nodes, if it is not that of --host."
-    )(command)
-    return click.option(
+# Adds `--host`, `--raft` and `--api` to a command.
+with_address_options = context.stacked(
+    click.option(
         "--host",
         metavar="HOST[:API_PORT[:RAFT_PORT]]",
         help=f"The node's host, as in deskraft init. [default ports: {API_PORT} and {RAFT_PORT}]",
-    )(command)
+    ),
+    click.option(
+        "--raft", metavar="HOST[:PORT]", help="The address for the other nodes, if it is not that of --host."
+    ),
+    click.option(
+        "--api", metavar="HOST[:PORT]", help="The address for clients, if it is not that of --host."
+    ),
+)
 
 
 class TypedAddresses:

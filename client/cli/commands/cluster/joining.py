@@ -8,7 +8,7 @@ import os
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol
+from typing import NamedTuple, Protocol
 
 import click
 import msgspec
@@ -55,23 +55,24 @@ class Folder(Protocol):
         """Write the folder. Raises `FolderError`."""
 
 
-def with_folder_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    """Add `--config`, `--out` and `--learner` to a command."""
-    command = click.option(
-        "--learner/--voter",
-        default=None,
-        help="Whether the node stays a learner, which never votes. [default: a new node votes, and any other keeps its role]",
-    )(command)
-    command = click.option(
-        "--out",
-        type=click.Path(path_type=Path, file_okay=False),
-        help="The folder to write for the node's host. [default: members/ID next to cluster.yml]",
-    )(command)
-    return click.option(
+# Adds `--config`, `--out` and `--learner` to a command.
+with_folder_options = context.stacked(
+    click.option(
         "--config",
         type=click.Path(path_type=Path, dir_okay=False),
         help="The cluster's configuration file. [default: cluster.yml]",
-    )(command)
+    ),
+    click.option(
+        "--out",
+        type=click.Path(path_type=Path, file_okay=False),
+        help="The folder to write for the node's host. [default: members/ID next to cluster.yml]",
+    ),
+    click.option(
+        "--learner/--voter",
+        default=None,
+        help="Whether the node stays a learner, which never votes. [default: a new node votes, and any other keeps its role]",
+    ),
+)
 
 
 @dataclass

@@ -1,8 +1,5 @@
 """`deskraft mail-text …`: custom mail templates."""
 
-from collections.abc import Callable
-from typing import Any
-
 import click
 
 from deskraft.client.cli import completion, context, hints, render
@@ -22,25 +19,16 @@ KINDS = (
     "reminder",
 )
 
-_SPACE = click.option(
-    "--space",
-    "space_id",
-    type=completion.SPACE,
-    metavar="ID",
-    help="Only for bookings in this space. [default: all spaces]",
+_SPACE = completion.space_option(help="Only for bookings in this space. [default: all spaces]")
+
+
+_text = context.stacked(
+    click.argument("language", type=click.Choice(["en", "ru"])),
+    click.argument("kind", type=click.Choice(KINDS)),
+    _SPACE,
+    click.option("--subject", help="The subject of the email; '' for the default."),
+    click.option("--opening", help="The first sentences of the email; '' for the default."),
 )
-
-
-def _text[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    for option in (
-        click.option("--opening", help="The first sentences of the email; '' for the default."),
-        click.option("--subject", help="The subject of the email; '' for the default."),
-        _SPACE,
-        click.argument("kind", type=click.Choice(KINDS)),
-        click.argument("language", type=click.Choice(["en", "ru"])),
-    ):
-        command = option(command)
-    return command
 
 
 @click.group(name="mail-text")

@@ -10,7 +10,6 @@ from deskraft.wire.sinks import MAX_LETTERS_NAMED
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.client.admin.sinks import DeadLetter, Sink
 
-DEFAULT_LETTERS_SHOWN = 50
 MAX_LETTERS_SHOWN = 1_000  # Equals the most dead letters that a sink stores.
 
 _EVENT = re.compile(r"[0-9]{1,15}\.[0-9]{1,9}")
@@ -122,13 +121,7 @@ _act(
 
 @sink.command()
 @_SINK
-@click.option(
-    "--limit",
-    type=click.IntRange(1, MAX_LETTERS_SHOWN),
-    default=DEFAULT_LETTERS_SHOWN,
-    show_default=True,
-    help="The maximum number to show.",
-)
+@context.limit_option(type=click.IntRange(1, MAX_LETTERS_SHOWN))
 @context.everywhere
 def letters(sink_id: str, limit: int) -> None:
     """Show the dead letters of SINK, oldest first.

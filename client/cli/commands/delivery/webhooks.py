@@ -105,13 +105,7 @@ def _with_secret(made: WebhookWithSecret, message: str) -> None:
     type=click.Choice(["slack", "mattermost", "teams", "telegram"]),
     help="URL is an incoming webhook of this chat: send lines of text.",
 )
-@click.option(
-    "--language",
-    type=click.Choice(["en", "ru"]),
-    default="en",
-    show_default=True,
-    help="With --chat: the language of the messages.",
-)
+@context.language_option(help="With --chat: the language of the messages.")
 @context.writing
 def add(
     url: str,

@@ -31,13 +31,7 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 @click.command(name="import")
 @click.argument("what", type=click.Choice(["people", "seats", "bookings", "assignments", "passes"]))
 @click.argument("file", type=_FILE)
-@click.option(
-    "--space",
-    "space_id",
-    type=completion.SPACE,
-    metavar="ID",
-    help="Import into this space, whatever the table says.",
-)
+@completion.space_option(help="Import into this space, whatever the table says.")
 @click.option("--dry-run", is_flag=True, help="Only show how the file is read, and what would be done.")
 @click.option(
     "--history", is_flag=True, help="Also import past bookings. No notifications are sent for them."
@@ -241,20 +235,10 @@ def _invite(language: str, summary: list[str], skipped: list[SkippedPerson]) -> 
     type=click.Choice(TABLES),
     help="A table of the cluster: CSV, or a workbook if FILE ends in .xlsx. For administrators.",
 )
-@click.option("--space", "space_id", type=completion.SPACE, metavar="ID", help="Export only this space.")
-@click.option(
-    "--from",
-    "first",
-    type=completion.DATE,
-    metavar="YYYY-MM-DD",
-    help="Bookings from this day on.",
-)
-@click.option("--to", "last", type=completion.DATE, metavar="YYYY-MM-DD", help="Bookings up to this day.")
-@click.option(
-    "--status",
-    type=click.Choice(["confirmed", "cancelled", "completed", "released", "requested", "declined"]),
-    help="Only bookings with this status.",
-)
+@completion.space_option(help="Export only this space.")
+@completion.date_option("--from", "first", help="Bookings from this day on.")
+@completion.date_option("--to", "last", help="Bookings up to this day.")
+@context.status_option
 @click.option("--search", metavar="TEXT", help="Only people with this in their login.")
 @click.option(
     "--delimiter",
@@ -345,13 +329,7 @@ def closures(space_id: str, file: Path, open_closed: bool, **terms: Any) -> None
 @click.argument("country", metavar="[COUNTRY]", required=False)
 @click.argument("year", metavar="[YEAR]", type=click.IntRange(2000, 2100), required=False)
 @click.option("--region", default="", help="A part of the country, as BY for Bavaria.")
-@click.option(
-    "--language",
-    type=click.Choice(["en", "ru"]),
-    default="en",
-    show_default=True,
-    help="Language of the holidays' names.",
-)
+@context.language_option(help="Language of the holidays' names.")
 @changing
 def holidays(
     space_id: str | None, country: str | None, year: int | None, region: str, language: str, **terms: Any

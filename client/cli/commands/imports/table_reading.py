@@ -2,7 +2,7 @@
 
 import sys
 from codecs import BOM_UTF8
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -42,41 +42,37 @@ _LATER = "later"  # The choice that leaves a held row's question open.
 _UNCHANGED_SHOWN = 3
 
 
-def reading_options[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    """Add the file parsing options (--sheet, --encoding, --date-order, --column, --answer) to a command."""
-    for option in (
-        click.option(
-            "--sheet", default="", metavar="NAME", help="The sheet of a workbook. Defaults to the best match."
-        ),
-        click.option(
-            "--encoding",
-            default="",
-            metavar="NAME",
-            help="The file's encoding, such as windows-1250. Without it, an unclear encoding is a question.",
-        ),
-        click.option(
-            "--date-order",
-            type=click.Choice(list(_ORDERS), case_sensitive=False),
-            help="The order of day, month and year in dates such as 03/02/2031, if the file does not "
-            "show it.",
-        ),
-        click.option(
-            "--column",
-            "columns",
-            multiple=True,
-            metavar="HEADING=FIELD",
-            help="Read a column (by heading, or as #3) as this field; without a field, leave it out. Repeatable.",
-        ),
-        click.option(
-            "--answer",
-            "answers",
-            multiple=True,
-            metavar="QUESTION=CHOICE",
-            help="Answer a question that an error or a warning has asked. Repeatable.",
-        ),
-    ):
-        command = option(command)
-    return command
+# Adds the file parsing options (--sheet, --encoding, --date-order, --column, --answer) to a command.
+reading_options = context.stacked(
+    click.option(
+        "--answer",
+        "answers",
+        multiple=True,
+        metavar="QUESTION=CHOICE",
+        help="Answer a question that an error or a warning has asked. Repeatable.",
+    ),
+    click.option(
+        "--column",
+        "columns",
+        multiple=True,
+        metavar="HEADING=FIELD",
+        help="Read a column (by heading, or as #3) as this field; without a field, leave it out. Repeatable.",
+    ),
+    click.option(
+        "--date-order",
+        type=click.Choice(list(_ORDERS), case_sensitive=False),
+        help="The order of day, month and year in dates such as 03/02/2031, if the file does not show it.",
+    ),
+    click.option(
+        "--encoding",
+        default="",
+        metavar="NAME",
+        help="The file's encoding, such as windows-1250. Without it, an unclear encoding is a question.",
+    ),
+    click.option(
+        "--sheet", default="", metavar="NAME", help="The sheet of a workbook. Defaults to the best match."
+    ),
+)
 
 
 def read_options(given: dict[str, Any]) -> ReadOptions:

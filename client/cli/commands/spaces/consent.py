@@ -45,23 +45,19 @@ OPEN_CLOSED = click.option(
 )
 
 
-def changing[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    """Add the --dry-run, --reason and --if-affected options to a command that may affect bookings."""
-    for option in (
-        click.option(
-            "--dry-run",
-            is_flag=True,
-            help="Only show which bookings and fixed desks the change would affect.",
-        ),
-        click.option("--reason", default="", help="The reason, shown to the people affected."),
-        click.option(
-            "--if-affected",
-            type=click.Choice(["keep", "cancel"]),
-            help="Confirm the listed effects, and keep or cancel the affected bookings.",
-        ),
-    ):
-        command = option(command)
-    return context.writing(command)
+# Adds the --dry-run, --reason and --if-affected options to a command that may affect bookings.
+changing = context.stacked(
+    context.writing,
+    click.option(
+        "--if-affected",
+        type=click.Choice(["keep", "cancel"]),
+        help="Confirm the listed effects, and keep or cancel the affected bookings.",
+    ),
+    click.option("--reason", default="", help="The reason, shown to the people affected."),
+    click.option(
+        "--dry-run", is_flag=True, help="Only show which bookings and fixed desks the change would affect."
+    ),
+)
 
 
 def carry_out(

@@ -5,32 +5,24 @@ from typing import Any
 
 import click
 
+from deskraft.client.cli import context
 from deskraft.client.models import Override, Policy, PolicyWarning
 from deskraft.wire.policies import LIMIT_TRAITS, Switch
 
 _OF_ANY_POLICY = [name for name, traits in LIMIT_TRAITS.items() if not traits.is_for_space_only]
 
 
-def _with_options[Command: Callable[..., Any]](command: Command, names: Iterable[str]) -> Command:
-    for name in reversed(list(names)):
-        traits = LIMIT_TRAITS[name]
-        flag = f"--{name.replace('_', '-')}"
-        if isinstance(traits.control, Switch):
-            option = click.option(f"{flag}/--{traits.control.off}", default=None, help=traits.help)
-        else:
-            option = click.option(flag, type=click.IntRange(0), help=traits.help)
-        command = option(command)
-    return command
+def _option(name: str) -> Callable[[Any], Any]:
+    traits = LIMIT_TRAITS[name]
+    flag = f"--{name.replace('_', '-')}"
+    if isinstance(traits.control, Switch):
+        return click.option(f"{flag}/--{traits.control.off}", default=None, help=traits.help)
+    return click.option(flag, type=click.IntRange(0), help=traits.help)
 
 
-def limit_options[Command: Callable[..., Any]](command: Command) -> Command:
-    """Add an option for each limit that every policy can set. An omitted option has the value None."""
-    return _with_options(command, _OF_ANY_POLICY)
-
-
-def space_limit_options[Command: Callable[..., Any]](command: Command) -> Command:
-    """Add an option for each limit of a space."""
-    return _with_options(command, LIMIT_TRAITS)
+# Adds an option for each limit that every policy can set. An omitted option has the value None.
+limit_options = context.stacked(*map(_option, _OF_ANY_POLICY))
+space_limit_options = context.stacked(*map(_option, LIMIT_TRAITS))
 
 
 inherit_option = click.option(

@@ -1,6 +1,6 @@
 """`deskraft space seat …`: seat administration."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from datetime import datetime, time, timedelta
 from typing import Any
 lazy from zoneinfo import ZoneInfo
@@ -15,8 +15,6 @@ from deskraft.client.models import Outage, Seat
 from deskraft.wire import typed
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.client.cli.space_zones import zone_of
-
-_ATTRIBUTES = completion.ATTRIBUTE
 
 
 @click.group()
@@ -46,54 +44,49 @@ async def _fields(premises: Premises, space_id: str, given: Sequence[str]) -> di
     return values
 
 
-def _describing[AnyCommand: Callable[..., Any]](command: AnyCommand) -> AnyCommand:
-    pair = (click.IntRange(0), click.IntRange(0))
-    for option in (
-        click.option("--capacity", type=click.IntRange(1), metavar="PEOPLE", help="The capacity of a room."),
-        click.option(
-            "--kind", type=click.Choice(("desk", "room")), help="The kind of seat. A room needs --capacity."
-        ),
-        click.option(
-            "--offset",
-            type=pair,
-            metavar="X Y",
-            help="An offset from the seat's position, in hundredths of the plan's unit.",
-        ),
-        click.option(
-            "--size",
-            type=pair,
-            metavar="W H",
-            help="The seat's size, in hundredths of the plan's unit; 0 0: the default size.",
-        ),
-        click.option(
-            "--turn",
-            type=click.IntRange(0, 359),
-            metavar="DEGREES",
-            help="The seat's clockwise rotation on the plan.",
-        ),
-        click.option("--floor", metavar="NAME", help="The seat's floor; '' for the main floor."),
-        click.option(
-            "--at", "place", type=(int, int), metavar="X Y", help="The seat's position on the plan."
-        ),
-        click.option(
-            "--field",
-            "fields",
-            multiple=True,
-            metavar="NAME[=VALUE]",
-            help="A custom field of the space; 'NAME=' removes its value.",
-        ),
-        click.option(
-            "--attribute",
-            "attributes",
-            type=_ATTRIBUTES,
-            multiple=True,
-            help="An attribute of the seat; can be repeated.",
-        ),
-        click.option("--zone", help="The zone of the space that the seat is in."),
-        click.option("--label", help="The name that people see."),
-    ):
-        command = option(command)
-    return command
+_PAIR = (click.IntRange(0), click.IntRange(0))
+_describing = context.stacked(
+    click.option("--label", help="The name that people see."),
+    click.option("--zone", help="The zone of the space that the seat is in."),
+    click.option(
+        "--attribute",
+        "attributes",
+        type=completion.ATTRIBUTE,
+        multiple=True,
+        help="An attribute of the seat; can be repeated.",
+    ),
+    click.option(
+        "--field",
+        "fields",
+        multiple=True,
+        metavar="NAME[=VALUE]",
+        help="A custom field of the space; 'NAME=' removes its value.",
+    ),
+    click.option("--at", "place", type=(int, int), metavar="X Y", help="The seat's position on the plan."),
+    click.option("--floor", metavar="NAME", help="The seat's floor; '' for the main floor."),
+    click.option(
+        "--turn",
+        type=click.IntRange(0, 359),
+        metavar="DEGREES",
+        help="The seat's clockwise rotation on the plan.",
+    ),
+    click.option(
+        "--size",
+        type=_PAIR,
+        metavar="W H",
+        help="The seat's size, in hundredths of the plan's unit; 0 0: the default size.",
+    ),
+    click.option(
+        "--offset",
+        type=_PAIR,
+        metavar="X Y",
+        help="An offset from the seat's position, in hundredths of the plan's unit.",
+    ),
+    click.option(
+        "--kind", type=click.Choice(("desk", "room")), help="The kind of seat. A room needs --capacity."
+    ),
+    click.option("--capacity", type=click.IntRange(1), metavar="PEOPLE", help="The capacity of a room."),
+)
 
 
 @seat.command()
