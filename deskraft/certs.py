@@ -9,8 +9,9 @@ import click
 from deskraft.client.cli import context, terminal
 from deskraft.wire.expiries import NEW_AUTHORITY_PAGE, RENEWAL_PAGE
 lazy from deskraft.node.config.authority import Authority, AuthorityError, Issued
-lazy from deskraft.node.config.cluster_file import Config, ConfigError, load_config, member_address
+lazy from deskraft.node.config.cluster_file import Config, member_address
 lazy from deskraft.node.config.yaml_source import ConfigValueError
+lazy from deskraft.offline.options import read_config
 
 DEFAULT_DAYS, MAX_DAYS = 397, 825  # Duplicated from `node.config.authority`, which is slow to import.
 
@@ -66,10 +67,7 @@ def init(config_path: Path, folder: Path, days: int) -> None:
       deskraft cluster certs init --config cluster.yml --dir certs
     """
     context.require_unix()
-    try:
-        config = load_config(config_path)
-    except ConfigError as error:
-        context.fail(str(error))
+    config = read_config(config_path)
 
     def make() -> list[Issued]:
         authority = Authority.create(folder, config.cluster)

@@ -105,6 +105,28 @@ class Statistics(Struct, frozen=True):
     archive_blocking_damage_seconds: float = 0.0  # See `ArchiveKeeper.blocking_damage_seconds`.
 
 
+class LeaderHost(Protocol):
+    """The part of a member's interface that all of the leader's background work uses."""
+
+    @property
+    def state(self) -> State:
+        """The member's current state machine; see `Replica`."""
+        ...
+
+    @property
+    def is_active_leader(self) -> bool:
+        """Whether this member leads, has applied an entry of its own term, and is not about to step down."""
+        ...
+
+    def now_ms(self) -> int:
+        """Return the cluster's clock in Unix milliseconds; see `Replica`."""
+        ...
+
+    async def read_index(self, timeout_seconds: float) -> int:
+        """Wait until a linearizable read can be served, and return the read index; see `Replica`."""
+        ...
+
+
 class Replica(Protocol):
     """One node's view of the replicated state."""
 

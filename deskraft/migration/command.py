@@ -7,11 +7,12 @@ from pathlib import Path
 import click
 
 from deskraft.client.cli import context, terminal
+from deskraft.offline.options import data_directories, read_config
 lazy from deskraft.api.server.join import JoinError, running
 lazy from deskraft.migration import plan
 lazy from deskraft.migration.folder import Folder
 lazy from deskraft.migration.plan import Migration
-lazy from deskraft.node.config.cluster_file import Config, ConfigError, load_config
+lazy from deskraft.node.config.cluster_file import Config
 lazy from deskraft.node.errors import StorageError
 
 _IDENTITY = "identity.json"
@@ -58,10 +59,7 @@ def migrate(config_path: Path | None, data_dirs: tuple[Path, ...], copy_dirs: tu
       deskraft migrate --config cluster.yml --from /tmp/n2 --from /tmp/n3
     """
     context.require_unix()
-    try:
-        config = None if data_dirs and not config_path else load_config(config_path or Path("cluster.yml"))
-    except ConfigError as error:
-        context.fail(str(error))
+    config = None if data_dirs and not config_path else read_config(config_path or Path("cluster.yml"))
     try:
         folders = _members(data_dirs) if config is None or data_dirs else _configured_members(config)
         local_paths = {folder.path for folder in folders}
@@ -83,10 +81,7 @@ def migrate(config_path: Path | None, data_dirs: tuple[Path, ...], copy_dirs: tu
 
 
 def _members(paths: tuple[Path, ...]) -> list[Folder]:
-    member_paths: list[Path] = []
-    for path in paths:
-        identity_files = [] if (path / _IDENTITY).exists() else sorted(path.glob(f"*/{_IDENTITY}"))
-        member_paths += [file.parent for file in identity_files] or [path]
+    member_paths = [member for path in paths for member in data_directories(path)]
     return [Folder(path) for path in dict.fromkeys(path.resolve() for path in member_paths)]
 
 

@@ -5,9 +5,9 @@ Both are optional. The file is the same on every machine, so `{id}` in the certi
 
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Literal
+from typing import Literal, get_args
 
-from deskraft.node.config.yaml_source import ConfigValueError, Section, shown, take_text
+from deskraft.node.config.yaml_source import Section, take_choice, take_text
 
 TlsMode = Literal["accept", "require"]
 
@@ -43,12 +43,6 @@ def _tls(key: str, value: object, folder: Path, between_members: bool) -> TlsCon
     cert_file = folder / take_text(*section.take("cert_file"))
     key_file = folder / take_text(*section.take("key_file"))
     ca_file = folder / take_text(*section.take("ca_file")) if between_members else None
-    mode = section.optional("mode", TlsConfig.mode, _mode)
+    mode = section.optional("mode", TlsConfig.mode, take_choice, get_args(TlsMode))
     section.close()
     return TlsConfig(cert_file, key_file, ca_file, mode)
-
-
-def _mode(key: str, value: object) -> TlsMode:
-    if value == "accept" or value == "require":
-        return value
-    raise ConfigValueError(key, f"{shown(value)} is not allowed: accept or require expected")

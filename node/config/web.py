@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, fields
 from functools import cached_property
 from pathlib import Path
-from typing import Literal
+from typing import Literal, get_args
 from urllib.parse import urlsplit
 
 from yarl import URL
@@ -16,6 +16,7 @@ from deskraft.node.config.yaml_source import (
     ConfigValueError,
     Section,
     shown,
+    take_choice,
     take_items,
     take_text,
     take_whole,
@@ -103,8 +104,8 @@ def take_web(top: Section, folder: Path, take_address: Callable[[str, object], t
         top.optional("trusted_proxies", (), _networks),
         top.optional("metrics", None, take_address),
         top.optional("access_log", "errors", _access_log),
-        top.optional("log_level", "info", _log_level),
-        top.optional("log_format", "text", _log_format),
+        top.optional("log_level", "info", take_choice, get_args(LogLevel)),
+        top.optional("log_format", "text", take_choice, get_args(LogFormat)),
         top.optional("limits", Limits(), _limits),
         top.optional("rate_limit", None, _rate_limit),
         top.optional("tracing", None, _tracing),
@@ -115,21 +116,7 @@ def take_web(top: Section, folder: Path, take_address: Callable[[str, object], t
 def _access_log(key: str, value: object) -> AccessLogKind:
     if value is False:  # YAML 1.1 parses an unquoted `off` as False.
         return "off"
-    if value == "off" or value == "errors" or value == "all":
-        return value
-    raise ConfigValueError(key, f"{shown(value)} is not allowed: off, errors or all expected")
-
-
-def _log_level(key: str, value: object) -> LogLevel:
-    if value == "debug" or value == "info" or value == "warning":
-        return value
-    raise ConfigValueError(key, f"{shown(value)} is not allowed: debug, info or warning expected")
-
-
-def _log_format(key: str, value: object) -> LogFormat:
-    if value == "text" or value == "json":
-        return value
-    raise ConfigValueError(key, f"{shown(value)} is not allowed: text or json expected")
+    return take_choice(key, value, ("off", "errors", "all"))
 
 
 def _limits(key: str, value: object) -> Limits:

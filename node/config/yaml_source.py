@@ -136,6 +136,15 @@ def take_text(key: str, value: object, pattern: re.Pattern[str] | None = None, r
     return value
 
 
+def take_choice[T: str](key: str, value: object, choices: tuple[T, ...]) -> T:
+    """Validate and return one of `choices`."""
+    for choice in choices:
+        if value == choice:
+            return choice
+    expected = f"{', '.join(choices[:-1])} or {choices[-1]}"
+    raise ConfigValueError(key, f"{shown(value)} is not allowed: {expected} expected")
+
+
 def take_flag(key: str, value: object) -> bool:
     """Validate and return a boolean."""
     if not isinstance(value, bool):

@@ -332,10 +332,6 @@ def _declined(event: BookingDeclined) -> PublicEvent:
     return _booking_event("declined", event, seat_states(_state_of(event.booking, "free")), more)
 
 
-def _reminded(event: BookingReminded) -> PublicEvent:
-    return _booking_event("reminder", event)
-
-
 def _series_ending(event: SeriesEnding) -> PublicEvent:
     return _booking_event("series-ending", event, more={"series_id": event.series_id})
 
@@ -601,10 +597,6 @@ def _session_ended(event: SessionEnded) -> PublicEvent:
     return PublicEvent("deskraft.session.ended", f"users/{event.user_id}", event.at_ms, data, users)
 
 
-def _notifications_set(event: NotificationsSet) -> PublicEvent:
-    return _user_event("notifications-set", event)
-
-
 def _mail_text_set(event: MailTextSet) -> PublicEvent:
     data = {
         "space_id": event.space_id or None,
@@ -659,10 +651,6 @@ def _invitation_due(event: InvitationDue) -> PublicEvent:
     return _for_attendee("invitation-due", event, data, subject)
 
 
-def _attendee_reminded(event: AttendeeReminded) -> PublicEvent:
-    return _for_attendee("reminder", event, {})
-
-
 def _attendee_affected(event: AttendeeAffected) -> PublicEvent:
     return _for_attendee("affected", event, {"reason": event.reason})
 
@@ -695,31 +683,10 @@ def _requests_waiting(event: RequestsWaiting) -> PublicEvent:
     return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.space_id,))
 
 
-def _applicants_waiting(event: ApplicantsWaiting) -> PublicEvent:
-    data = {"user_id": event.user_id, "waiting": event.waiting}
-    users = _owners(event.user_id)
-    return PublicEvent("deskraft.user.applicants-waiting", f"users/{event.user_id}", event.at_ms, data, users)
-
-
-def _rows_held(event: RowsHeld) -> PublicEvent:
-    data = {"user_id": event.user_id, "waiting": event.waiting}
-    return PublicEvent(
-        "deskraft.user.rows-held", f"users/{event.user_id}", event.at_ms, data, _owners(event.user_id)
-    )
-
-
-def _administrator_demoted(event: AdministratorDemoted) -> PublicEvent:
-    return _user_event("administrator-demoted", event, "admin_id")
-
-
 def _last_day_set(event: LastDaySet) -> PublicEvent:
     public_event = _user_event("last-day-set", event, "by_user_id", owner=event.is_told)
     public_event.data["last_day"] = date.fromordinal(event.last_day).isoformat() if event.last_day else None
     return public_event
-
-
-def _maker_left(event: MakerLeft) -> PublicEvent:
-    return _user_event("maker-left", event, "admin_id", "ended", "kept", "ended_names", "kept_names")
 
 
 def _visibility_narrowed(event: VisibilityNarrowed) -> PublicEvent:
@@ -728,10 +695,6 @@ def _visibility_narrowed(event: VisibilityNarrowed) -> PublicEvent:
     return PublicEvent(
         name, f"users/{event.user_id}", event.at_ms, data, users, public=Seen(name, "users", {})
     )
-
-
-def _address_confirmed(event: AddressConfirmed) -> PublicEvent:
-    return _user_event("address-confirmed", event)
 
 
 # --- the cluster ----------------------------------------------------------------------------------------------
@@ -766,7 +729,7 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     BookingRequested: _requested,
     BookingApproved: _approved,
     BookingDeclined: _declined,
-    BookingReminded: _reminded,
+    BookingReminded: lambda event: _booking_event("reminder", event),
     SeriesEnding: _series_ending,
     BookingsErased: _erased_bookings,
     WaitingBegun: _joined,
@@ -791,7 +754,9 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     GroupsChanged: lambda event: _user_event("groups-changed", event, "groups", "by_user_id"),
     LimitsChanged: lambda event: _user_event("limits-changed", event, "by_user_id"),
     VisibilityNarrowed: _visibility_narrowed,
-    MakerLeft: _maker_left,
+    MakerLeft: lambda event: _user_event(
+        "maker-left", event, "admin_id", "ended", "kept", "ended_names", "kept_names"
+    ),
     ChoicesChanged: lambda event: _user_event("choices-changed", event),
     GroupSet: _group_set,
     Invited: _invited,
@@ -815,21 +780,21 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     SessionOpened: lambda event: _session_event("opened", event.session, event.at_ms),
     SessionRotated: lambda event: _session_event("rotated", event.session, event.at_ms),
     SessionEnded: _session_ended,
-    NotificationsSet: _notifications_set,
-    AddressConfirmed: _address_confirmed,
+    NotificationsSet: lambda event: _user_event("notifications-set", event),
+    AddressConfirmed: lambda event: _user_event("address-confirmed", event),
     EmailsPaused: lambda event: _user_event("emails-paused", event, "cause"),
     ReportDue: _report_due,
     MailTextSet: _mail_text_set,
     ColleagueBooked: _colleague_booked,
     AttendeeNotified: _attendee_notified,
     InvitationDue: _invitation_due,
-    AttendeeReminded: _attendee_reminded,
+    AttendeeReminded: lambda event: _for_attendee("reminder", event, {}),
     AttendeeAffected: _attendee_affected,
     AttendeeDeclined: _attendee_declined,
     RequestsWaiting: _requests_waiting,
-    ApplicantsWaiting: _applicants_waiting,
-    RowsHeld: _rows_held,
-    AdministratorDemoted: _administrator_demoted,
+    ApplicantsWaiting: lambda event: _user_event("applicants-waiting", event, "waiting"),
+    RowsHeld: lambda event: _user_event("rows-held", event, "waiting"),
+    AdministratorDemoted: lambda event: _user_event("administrator-demoted", event, "admin_id"),
     LastDaySet: _last_day_set,
     LeaversBlocked: lambda event: _user_event("leavers-blocked", event, "waiting"),
     SinkChanged: _sink_changed,

@@ -24,14 +24,13 @@ from deskraft.node.delivery.transports import (
     Retry,
     SinkTransport,
 )
-from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
+from deskraft.node.replica import LeaderHost, OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
 from deskraft.statemachine.delivery.notifications.rules import is_urgent
 from deskraft.statemachine.delivery.sinks.model import SinkKind
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command, Event
-from deskraft.statemachine.state import State
 
 log = logging.getLogger("deskraft.outbox")
 
@@ -45,22 +44,8 @@ WARN_MISSED_SECONDS = 60.0
 SCOPE = "outbox:"
 
 
-class OutboxHost(Protocol):
+class OutboxHost(LeaderHost, Protocol):
     """The part of a member's interface that the outbox uses."""
-
-    @property
-    def state(self) -> State:
-        """The member's current state machine; see `node.replica.Replica`."""
-        ...
-
-    @property
-    def is_active_leader(self) -> bool:
-        """Whether this member is the leader, has applied an entry of its own term and is not about to transfer leadership."""
-        ...
-
-    def now_ms(self) -> int:
-        """Return the cluster's clock in Unix milliseconds; see `node.replica.Replica`."""
-        ...
 
     async def execute(
         self,
@@ -73,10 +58,6 @@ class OutboxHost(Protocol):
         timeout_seconds: float,
     ) -> Outcome:
         """Submit a command to the log and return its outcome; see `node.replica.Replica`."""
-        ...
-
-    async def read_index(self, timeout_seconds: float) -> int:
-        """Wait until the state is fresh enough for a linearizable read, and return the read index; see `node.replica.Replica`."""
         ...
 
 
