@@ -15,6 +15,8 @@ from annotationlib import Format
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from typing import Any, Concatenate, Protocol
 
+lazy from deskraft.client._session import BaseClient
+
 
 class Run(Protocol):
     """A callable that runs a coroutine on the blocking client's event loop and waits for the result."""
@@ -22,6 +24,13 @@ class Run(Protocol):
     def __call__[T](self, work: Coroutine[Any, Any, T], /) -> T:
         """Return the coroutine's result, or raise its exception."""
         ...
+
+
+class Section:
+    """Base of the asynchronous objects that a client has as properties, such as `People`."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
 
 
 class Blocking:

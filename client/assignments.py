@@ -9,21 +9,17 @@ Dates are local to the space, and both ends of a range are included.
 from collections.abc import Sequence
 from urllib.parse import quote, urlencode
 
-from deskraft.client._blocking import Blocking, call
+from deskraft.client._blocking import Blocking, Section, call
 from deskraft.client.admin.admin_spaces import NOTHING_AGREED, Agreed
 from deskraft.wire.assignments import AssignmentsView, AssignmentView
-lazy from deskraft.client._session import BaseClient
 
 Assignment = AssignmentView
 
 
-class Assignments:
+class Assignments(Section):
     """The asynchronous API for fixed desks. Methods raise Refused "assignment-not-found" if the assignment is missing or hidden
     from the caller.
     """
-
-    def __init__(self, client: BaseClient) -> None:
-        self._client = client
 
     async def assign(
         self,

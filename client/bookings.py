@@ -8,7 +8,6 @@ from urllib.parse import quote
 import msgspec
 
 from deskraft.client._session import BaseClient
-from deskraft.client._transport import Call
 from deskraft.client.models import (
     Basket,
     Booking,
@@ -149,8 +148,7 @@ class Bookings(BaseClient):
 
         A larger `slots` extends the booking, even after it has started.
         """
-        changes = {"seat_id": seat_id, "starts_at": starts_at, "date": date, "time": clock, "slots": slots}
-        body = {name: value for name, value in changes.items() if value is not None}
+        body = _given(seat_id=seat_id, starts_at=starts_at, date=date, time=clock, slots=slots)
         return await self._write(f"{_booking_path(booking_id)}/move", body, Booking, key=key, signed=True)
 
     async def end(self, booking_id: str, *, key: str | None = None) -> Booking:
@@ -173,8 +171,7 @@ class Bookings(BaseClient):
 
         Raises Refused: "booking-not-found", "booking-cancelled"; "not-yet" while the cluster is being upgraded.
         """
-        changes = {"note": note, "subject": subject}
-        body = {name: value for name, value in changes.items() if value is not None}
+        body = _given(note=note, subject=subject)
         return await self._write(f"{_booking_path(booking_id)}/note", body, Booking, key=key, signed=True)
 
     async def approve(self, booking_id: str, *, if_match: str = "", key: str | None = None) -> Booking:
@@ -356,13 +353,8 @@ class Bookings(BaseClient):
         """Join the waitlist for a seat, from `starts_at` or a local `date` and `clock`. Without `seat_id`, wait for any desk that has
         all `attributes` and `fields`, such as "screen>=27". A free seat is booked at once.
         """
-        params = {"seat_id": seat_id, "starts_at": starts_at, "date": date, "time": clock, "user_id": user_id}
-        body: dict[str, Any] = {name: value for name, value in params.items() if value is not None}
-        body |= {"space_id": space_id, "slots": slots}
-        if attributes:
-            body["attributes"] = list(attributes)
-        if fields:
-            body["fields"] = list(fields)
+        body = _given(seat_id=seat_id, starts_at=starts_at, date=date, time=clock, user_id=user_id)
+        body |= _given(space_id=space_id, slots=slots, attributes=tuple(attributes), fields=tuple(fields))
         return await self._write("/api/v1/waitlist", body, Waiting, key=key, signed=True)
 
     async def waitings(self, *, user_id: str | None = None) -> list[Waiting]:
@@ -376,7 +368,7 @@ class Bookings(BaseClient):
     async def leave_waitlist(self, waiting_id: str, *, key: str | None = None) -> None:
         """Leave the waitlist. Raises Refused with status 404 if there is no such entry."""
         path = f"/api/v1/waitlist/{quote(waiting_id, safe='')}/leave"
-        await self._done(path, None, key or self.make_key(), signed=True)
+        await self.send_no_content("POST", path, None, key=key)
 
     async def check_in(self, booking_id: str, *, key: str | None = None) -> Booking:
         """Check in to a booking. The call is idempotent, and is allowed even if the space does not require check-in."""
@@ -437,14 +429,9 @@ class Bookings(BaseClient):
         self, *, when: str | None = None, status: str | None = None, limit: int | None = None
     ) -> AsyncIterator[Booking]:
         """Iterate over the caller's bookings; `when` is "upcoming" or "past", and `limit` is the size of a page."""
-        cursor: str | None = None
-        while True:
-            page = await self.bookings_page(when=when, status=status, limit=limit, cursor=cursor)
-            for booking in page.items:
-                yield booking
-            if page.next is None:
-                return
-            cursor = page.next
+        query = {"when": when, "status": status, "limit": limit}
+        async for booking in self._read_all("/api/v1/bookings", BookingPage, query):
+            yield booking
 
     async def history_page(self, *, limit: int | None = None, cursor: str | None = None) -> BookingPage:
         """Return one page of the caller's bookings, newest first."""
@@ -452,14 +439,8 @@ class Bookings(BaseClient):
 
     async def history(self, *, limit: int | None = None) -> AsyncIterator[Booking]:
         """Iterate over all the caller's bookings, newest first; `limit` is the size of a page."""
-        cursor: str | None = None
-        while True:
-            page = await self.history_page(limit=limit, cursor=cursor)
-            for booking in page.items:
-                yield booking
-            if page.next is None:
-                return
-            cursor = page.next
+        async for booking in self._read_all("/history", BookingPage, {"limit": limit}):
+            yield booking
 
     async def open_calendar(
         self,
@@ -488,8 +469,7 @@ class Bookings(BaseClient):
                 if feed.space_id is None:
                     await self.close_calendar(feed.id, key=key)
             return
-        path = f"{_CALENDARS}/{quote(calendar_id, safe='')}"
-        await self._decided(Call("DELETE", path, key=key or self.make_key()), signed=True)
+        await self.send_no_content("DELETE", f"{_CALENDARS}/{quote(calendar_id, safe='')}", None, key=key)
 
     async def booking_calendar(self, booking_id: str) -> bytes:
         """Return a booking as an iCalendar file (RFC 5545). Raises Refused with status 404 if the booking is not found."""
@@ -508,14 +488,8 @@ def _local_time(clock: str | None, slots: int, end_time: str | None, part: str |
 
 
 def _for_whom(user_id: str | None, guest: str | None, note: str, subject: str, here: bool) -> dict[str, Any]:
-    fields = {
-        "user_id": user_id,
-        "guest": None if guest is None else {"name": guest},
-        "note": note or None,
-        "subject": subject or None,
-        "here": here or None,
-    }
-    return {name: value for name, value in fields.items() if value is not None}
+    named = None if guest is None else {"name": guest}
+    return _given(user_id=user_id, guest=named, note=note or None, subject=subject or None, here=here or None)
 
 
 def _booking_path(booking_id: str) -> str:

@@ -61,8 +61,7 @@ class Membership(BaseClient):
         If you will add the node again, give its new addresses as `moves_to`, "RAFT,API". A backup from between then has the node.
         """
         query = {"moves_to": moves_to} if moves_to else {}
-        call = Call("DELETE", _member_path(member_id), query, key=key or self.make_key())
-        return decoded(await self._decided(call, signed=True), Changed)
+        return await self.send("DELETE", _member_path(member_id), None, Changed, query=query, key=key)
 
     async def replace_member(
         self, member_id: str, incarnation: str = "", *, key: str | None = None

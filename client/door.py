@@ -3,7 +3,6 @@
 from urllib.parse import quote
 
 from deskraft.client._session import BaseClient
-from deskraft.client._transport import Call
 from deskraft.client.models import Kiosk, KioskNow, Kiosks, QrCode, SpaceNow
 
 
@@ -44,7 +43,7 @@ class Door(BaseClient):
     async def remove_kiosk(self, space_id: str, kiosk_id: str, *, key: str | None = None) -> None:
         """Remove a kiosk, if it exists."""
         path = f"{_path(space_id)}/kiosks/{quote(kiosk_id, safe='')}"
-        await self._decided(Call("DELETE", path, key=key or self.make_key()), signed=True)
+        await self.send_no_content("DELETE", path, None, key=key)
 
     async def kiosk(self, key: str) -> KioskNow:
         """Return the content that a kiosk displays, authorised by the kiosk's secret `key`. Raises Refused with status 404 for

@@ -30,7 +30,6 @@ Tokens = accounts.TokensView
 Calendar = accounts.CalendarView
 Calendars = accounts.CalendarsView
 
-GroupName = groups.GroupNameView
 Group = groups.GroupView
 Members = groups.MembersView
 
@@ -38,7 +37,6 @@ Space = spaces.SpaceView
 SpacePage = spaces.SpacesView
 Seat = spaces.SeatView
 SeatField = spaces.SeatFieldView
-FloorPicture = spaces.FloorPictureView
 Hours = spaces.HoursView
 SpecialDays = spaces.SpecialDaysView
 Policy = policies.PolicyView
@@ -71,7 +69,6 @@ Step = bookings.StepView
 Steps = bookings.StepsView
 CheckInRule = bookings.CheckInView
 DeskDay = bookings.DeskDayView
-DeskItem = bookings.DeskItemView
 Request = bookings.RequestView
 Requests = bookings.RequestsView
 Week = week.MyWeekView
@@ -104,7 +101,6 @@ GivenUpSegment = cluster.GivenUpSegmentView
 Snapshot = cluster.SnapshotView
 Reloaded = cluster.ReloadView
 Receipt = cluster.ReceiptView
-Sighting = cluster.SightingView
 Sightings = cluster.SightingsView
 Verdict = cluster.VerdictView
 Diagnosis = cluster.DiagnosisView
@@ -113,7 +109,6 @@ Settings = cluster.SettingsView
 
 QrCode = door.QrCodeView
 NextBooking = door.NextView
-SeatNow = door.SeatNowView
 SpaceNow = door.NowView
 Kiosk = door.KioskView
 Kiosks = door.KiosksView
@@ -130,7 +125,6 @@ EndedAssignment = problems.EndedAssignmentView
 ZoneMove = problems.ZoneMoveView
 PolicyWarning = spaces.PolicyWarningView
 Placed = problems.PlacedView
-FieldProblem = problems.FieldErrorView
 
 
 class Problem(problems.ProblemView, frozen=True):

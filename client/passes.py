@@ -10,7 +10,7 @@ from datetime import date, datetime
 from typing import Any, Literal
 from urllib.parse import quote
 
-from deskraft.client._blocking import Blocking, call
+from deskraft.client._blocking import Blocking, Section, call
 from deskraft.client.admin.table_files import READING_SECONDS, WRITING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import Imported
 from deskraft.wire.passes import (
@@ -25,16 +25,12 @@ from deskraft.wire.passes import (
     PlanChangeView,
     RefundView,
 )
-lazy from deskraft.client._session import BaseClient
 
 _ALL = "/api/v1/admin/passes"
 
 
-class Passes:
+class Passes(Section):
     """The asynchronous API for passes. Lists are paginated: pass a page's `next` as `cursor`."""
-
-    def __init__(self, client: BaseClient) -> None:
-        self._client = client
 
     async def mine(
         self, *, limit: int | None = None, cursor: str | None = None, day: date | str = ""

@@ -8,7 +8,6 @@ inherits the permissions of its folder.
 import os
 from contextlib import suppress
 from pathlib import Path
-from types import TracebackType
 from typing import Self
 lazy import tempfile
 
@@ -27,9 +26,7 @@ class PrivateFile:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self._file.close()
         # After `publish`, the temporary file has been renamed and no longer exists.
         with suppress(FileNotFoundError):

@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from deskraft.client._blocking import Blocking, call
+from deskraft.client._blocking import Blocking, Section, call
 from deskraft.client.models import (
     Booking,
     BookingPage,
@@ -27,16 +27,12 @@ from deskraft.client.models import (
     Wish,
 )
 from deskraft.wire.bookings import PeopleView
-lazy from deskraft.client._session import BaseClient
 
 _BOOKINGS = "/api/v1/bookings"
 
 
-class Rooms:
+class Rooms(Section):
     """The asynchronous API for meeting rooms. `language` selects the language of emails to guests: "en" or "ru"."""
-
-    def __init__(self, client: BaseClient) -> None:
-        self._client = client
 
     async def search(
         self,

@@ -41,14 +41,7 @@ class Browsing(BaseClient):
 
     async def spaces(self) -> list[Space]:
         """Return all spaces. Seats in hidden zones are omitted unless the caller may book them."""
-        spaces: list[Space] = []
-        cursor: str | None = None
-        while True:
-            page = await self._read("/api/v1/spaces", SpacePage, {"cursor": cursor}, signed=self._signs)
-            spaces += page.items
-            if page.next is None:
-                return spaces
-            cursor = page.next
+        return [space async for space in self._read_all("/api/v1/spaces", SpacePage, {}, signed=self._signs)]
 
     async def space(self, space_id: str) -> Space:
         """Return a space. Raises Refused with status 404 if the space is not found."""
@@ -127,8 +120,7 @@ class Browsing(BaseClient):
 
     async def day_csv(self, space_id: str, date: str) -> bytes:
         """Return a space's bookings on a local date (see `day`) as CSV (RFC 4180) in UTF-8."""
-        call = Call("GET", _day_path(space_id), {"date": date, "format": "csv"})
-        return (await self._decided(call, signed=True)).body
+        return await self.fetch(_day_path(space_id), {"date": date, "format": "csv"})
 
     async def requests(self, space_id: str) -> list[Request]:
         """Return a space's bookings that await approval, by start time; for its staff and administrators. Raises Refused: "forbidden"."""
@@ -179,8 +171,7 @@ class Browsing(BaseClient):
         self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
     ) -> bytes:
         """Return the utilisation report (see `occupancy`) as CSV (RFC 4180) in UTF-8."""
-        query = {**_report_query(space_id, first, last, by, rooms), "format": "csv"}
-        return (await self._decided(Call("GET", _REPORT, query), signed=True)).body
+        return await self.fetch(_REPORT, _report_query(space_id, first, last, by, rooms) | {"format": "csv"})
 
     async def booking_report(
         self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
@@ -198,8 +189,9 @@ class Browsing(BaseClient):
         self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
     ) -> bytes:
         """Return the booking statistics (see `booking_report`) as CSV (RFC 4180) in UTF-8."""
-        query = {**_report_query(space_id, first, last, by, rooms), "format": "csv"}
-        return (await self._decided(Call("GET", _BOOKINGS, query), signed=True)).body
+        return await self.fetch(
+            _BOOKINGS, _report_query(space_id, first, last, by, rooms) | {"format": "csv"}
+        )
 
     async def people_report(self, space_id: str | None, first: str, last: str) -> PeopleReport:
         """Return each person's booked hours, charges and no-shows over an inclusive range of local dates; for administrators."""
@@ -207,8 +199,7 @@ class Browsing(BaseClient):
 
     async def people_report_xlsx(self, space_id: str | None, first: str, last: str) -> bytes:
         """Return the report by person (see `people_report`) as an Excel workbook."""
-        query = {**_period(space_id, first, last), "format": "xlsx"}
-        return (await self._decided(Call("GET", _BY_PERSON, query), signed=True)).body
+        return await self.fetch(_BY_PERSON, _period(space_id, first, last) | {"format": "xlsx"})
 
 
 def _having(attributes: Sequence[str], fields: Sequence[str]) -> dict[str, str | None]:

@@ -18,11 +18,10 @@ lazy from urllib.parse import quote
 from msgspec import Struct
 from msgspec.structs import asdict
 
-from deskraft.client._blocking import Blocking, call
+from deskraft.client._blocking import Blocking, Section, call
 from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import DayPart, GroupPolicy, Hours, Outage, Override, Policy, SeatField, ZoneRules
 from deskraft.wire import spaces
-lazy from deskraft.client._session import BaseClient
 
 _PART_BYTES = 192 * 1024  # The most image data sent in one request.
 _MAX_PARTS = 32
@@ -57,11 +56,8 @@ def policy_body(policy: Override | Policy) -> dict[str, object]:
     return {name: value or None for name, value in asdict(policy).items()}
 
 
-class Premises:
+class Premises(Section):
     """The asynchronous API for managing spaces and seats. `if_match` makes a change conditional on the space's current revision."""
-
-    def __init__(self, client: BaseClient) -> None:
-        self._client = client
 
     async def spaces(self) -> list[ManagedSpace]:
         """Return all spaces, including retired ones."""

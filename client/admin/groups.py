@@ -10,19 +10,15 @@ To reserve a zone for a group, use `Client.premises.revise(…, zone_rules=…)`
 from collections.abc import Callable, Sequence
 from urllib.parse import quote
 
-from deskraft.client._blocking import Blocking, call
+from deskraft.client._blocking import Blocking, Section, call
 from deskraft.client.models import Group, Members, PolicyWarning
 from deskraft.wire.groups import GroupsView
-lazy from deskraft.client._session import BaseClient
 
 _ALL = "/api/v1/admin/groups"
 
 
-class Groups:
+class Groups(Section):
     """The asynchronous API for user groups. Methods raise Refused with status 404 for an unknown group."""
-
-    def __init__(self, client: BaseClient) -> None:
-        self._client = client
 
     async def all(self) -> list[Group]:
         """Return all groups, oldest first."""

@@ -15,9 +15,8 @@ The methods raise Refused: "forbidden" for non-administrators, "sink-not-found".
 from collections.abc import AsyncIterator, Sequence
 lazy from urllib.parse import quote
 
-from deskraft.client._blocking import Blocking, call, items
+from deskraft.client._blocking import Blocking, Section, call, items
 from deskraft.wire import sinks
-lazy from deskraft.client._session import BaseClient
 
 _PATH = "/api/v1/admin/sinks"
 _PAGE_LETTERS = 100
@@ -26,11 +25,8 @@ Sink = sinks.SinkView
 DeadLetter = sinks.LetterView
 
 
-class Sinks:
+class Sinks(Section):
     """The asynchronous API for event sinks and their dead letters."""
-
-    def __init__(self, client: BaseClient) -> None:
-        self._client = client
 
     async def all(self) -> list[Sink]:
         """Return all sinks, oldest first."""
@@ -54,16 +50,9 @@ class Sinks:
 
     async def letters(self, sink_id: str) -> AsyncIterator[DeadLetter]:
         """Iterate over the sink's dead letters, oldest first."""
-        query = {"limit": str(_PAGE_LETTERS)}
-        while True:
-            page = await self._client.send(
-                "GET", f"{_path(sink_id)}/dead-letters", None, sinks.LettersView, query=query
-            )
-            for letter in page.items:
-                yield letter
-            if page.next is None:
-                return
-            query["cursor"] = page.next
+        path = f"{_path(sink_id)}/dead-letters"
+        async for letter in self._client._read_all(path, sinks.LettersView, {"limit": _PAGE_LETTERS}):
+            yield letter
 
     async def replay(self, sink_id: str, ids: Sequence[str] | None = None, *, key: str | None = None) -> int:
         """Retry the dead letters in `ids`, or all by default, and return how many fitted into the retry queue. Replayed events

@@ -10,9 +10,8 @@ The methods raise Refused: "forbidden" for non-administrators, "sink-not-found",
 from collections.abc import Sequence
 lazy from urllib.parse import quote
 
-from deskraft.client._blocking import Blocking, call
+from deskraft.client._blocking import Blocking, Section, call
 from deskraft.wire import webhooks
-lazy from deskraft.client._session import BaseClient
 
 _PATH = "/api/v1/admin/webhooks"
 
@@ -21,11 +20,8 @@ WebhookWithSecret = webhooks.WebhookWithSecretView
 WebhookTest = webhooks.WebhookTestView
 
 
-class Webhooks:
+class Webhooks(Section):
     """The asynchronous API for webhooks."""
-
-    def __init__(self, client: BaseClient) -> None:
-        self._client = client
 
     async def all(self) -> list[Webhook]:
         """Return all webhooks, oldest first."""

@@ -53,19 +53,13 @@ def advise(refused: Refused, **words: str) -> None:
         terminal.echo(message.partition(":")[0] + ".", err=True)
 
 
-def offer(
-    alternatives: Sequence[Alternative], spaces: Mapping[str, Space], command: Command, indent: str = "  "
-) -> None:
+def offer(alternatives: Sequence[Alternative], spaces: Mapping[str, Space], command: Command) -> None:
     """Print each free alternative with the command that books it, in aligned columns."""
-    rows = []
-    for place in alternatives:
-        space = spaces.get(place.space_id)
-        zone = space.timezone if space else None
-        rows.append((place.seat_id, render.span(place.starts_at, place.ends_at, zone), command(place)))
+    rows = [(place.seat_id, render.span_in(place, spaces), command(place)) for place in alternatives]
     widths = [max((len(row[column]) for row in rows), default=0) for column in (0, 1)]
     for seat, when, line in rows:
         terminal.echo(
-            f"{indent}{seat:<{widths[0]}}  {when:<{widths[1]}}   {line}{context.server_option()}", err=True
+            f"  {seat:<{widths[0]}}  {when:<{widths[1]}}   {line}{context.server_option()}", err=True
         )
 
 

@@ -14,6 +14,7 @@ lazy from rich.table import Table
 lazy from rich.text import Text
 
 from deskraft.client.models import (
+    Alternative,
     Availability,
     Booking,
     Cluster,
@@ -21,7 +22,9 @@ from deskraft.client.models import (
     Person,
     SlotState,
     Space,
+    Step,
     User,
+    Waiting,
     Who,
 )
 from deskraft.wire.accounts import ProfileView
@@ -98,6 +101,12 @@ def span(starts_at: datetime, ends_at: datetime, timezone: str | None) -> str:
     return f"{begin:%Y-%m-%d %H:%M}–{until} ({timezone or f'{begin:%z}'})"
 
 
+def span_in(item: Alternative | Booking | Step | Waiting, spaces: Mapping[str, Space]) -> str:
+    """Format the item's time range, with the time zone of its space if `spaces` has that."""
+    space = spaces.get(item.space_id)
+    return span(item.starts_at, item.ends_at, space.timezone if space else None)
+
+
 def draw_seats(out: Console, space: Space, day: Availability) -> None:
     """Print a day's availability grid, with a row per seat and a column per slot, wrapped to the terminal's width."""
     begins = [slot.starts_at for slot in day.slots]
@@ -158,8 +167,7 @@ def bookings_table(bookings: Iterable[Booking], spaces: Mapping[str, Space]) -> 
         "requested": "yellow",
     }
     for booking in bookings:
-        space = spaces.get(booking.space_id)
-        when = span(booking.starts_at, booking.ends_at, space.timezone if space else None)
+        when = span_in(booking, spaces)
         status = Text(booking.status, style=styles.get(booking.status, ""))
         if booking.space_closed or booking.seat_unavailable:
             status.append(

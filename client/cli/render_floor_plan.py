@@ -8,7 +8,7 @@ without a position are listed below the plan.
 A glyph carries the state and colour only repeats it, so no information is lost in a pipe, with `NO_COLOR`, or for colour-blind users.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from itertools import batched, pairwise
 
@@ -121,20 +121,15 @@ def draw_plan(out: Console, space: Space, day: Availability, number: int) -> Non
 def _draw_floor(
     out: Console, plan: Plan, states: dict[str, SlotState], marks: dict[str, str], width: int
 ) -> None:
-    for row in plan.rows:
-        line = Text("  ")
-        for seat_id in row:
-            line.append(*_cell(seat_id, states, marks, width))
-        out.print(line, no_wrap=True, overflow="crop")
-    if plan.unplaced:
-        if plan.rows:
-            out.print(Text("not placed on the plan:", style="dim"))
-        per_line = max(1, (out.width - 2) // width)
-        for seat_ids in batched(plan.unplaced, per_line, strict=False):
-            line = Text("  ")
-            for seat_id in seat_ids:
-                line.append(*_cell(seat_id, states, marks, width))
-            out.print(line, no_wrap=True, overflow="crop")
+    def draw(rows: Iterable[Sequence[str | None]]) -> None:
+        for row in rows:
+            cells = (_cell(seat_id, states, marks, width) for seat_id in row)
+            out.print(Text.assemble("  ", *cells), no_wrap=True, overflow="crop")
+
+    draw(plan.rows)
+    if plan.rows and plan.unplaced:
+        out.print(Text("not placed on the plan:", style="dim"))
+    draw(batched(plan.unplaced, max(1, (out.width - 2) // width), strict=False))
 
 
 def _cell(

@@ -231,9 +231,4 @@ def _on(day: str) -> str:
 
 
 async def _newest(client: Client, when: str | None) -> list[Booking]:
-    bookings: list[Booking] = []
-    async for booking in client.bookings(when=when, limit=200):
-        bookings.append(booking)
-        if len(bookings) == MAX_BOOKINGS_SEARCHED:
-            break
-    return bookings
+    return await context.first_items(client.bookings(when=when, limit=200), MAX_BOOKINGS_SEARCHED)

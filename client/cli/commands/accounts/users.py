@@ -1,7 +1,5 @@
 """`deskraft password`, and `deskraft user …` for administrators."""
 
-import os
-import sys
 import uuid
 from contextlib import suppress
 
@@ -23,15 +21,7 @@ MAX_BOOKINGS_SHOWN = 1_000
 
 
 def new_password() -> str:
-    if from_env := os.environ.get(NEW_PASSWORD_ENV):
-        return from_env
-    if sys.stdin.isatty():
-        typed: str = click.prompt("New password", hide_input=True, confirmation_prompt=True, err=True)
-        return typed
-    line = context.piped_line()
-    if not line:
-        raise click.UsageError(f"no new password: type it, pipe it in, or set {NEW_PASSWORD_ENV}")
-    return line
+    return context.password(confirm=True, name="new password", variable=NEW_PASSWORD_ENV)
 
 
 @click.command()
@@ -89,18 +79,15 @@ def list_users(
     blocked_filter = "" if blocked is None else "yes" if blocked else "no"
 
     async def work(client: Client) -> tuple[list[Profile], bool]:
-        profiles: list[Profile] = []
-        async for profile in client.people.users(
+        users = client.people.users(
             search=search,
             role=role or "",
             blocked=blocked_filter,
             duplicates="yes" if duplicates else "",
             holds_desks=holds_desks,
-        ):
-            if len(profiles) == MAX_USERS_SHOWN:
-                return profiles, True
-            profiles.append(profile)
-        return profiles, False
+        )
+        profiles = await context.first_items(users, MAX_USERS_SHOWN + 1)
+        return profiles[:MAX_USERS_SHOWN], len(profiles) > MAX_USERS_SHOWN
 
     profiles, more = context.run(work, explain=hints.advise)
     table = render.table("Login", "Role", "State", "Registered (UTC)", "Id", whole="Id")
@@ -177,11 +164,7 @@ def list_bookings(who: str, when: str) -> None:
 
     async def work(client: Client) -> tuple[list[Booking], dict[str, Space]]:
         user_id = await find_user_id(client, who)
-        bookings: list[Booking] = []
-        async for booking in client.people.bookings(user_id, when=when):
-            if len(bookings) == MAX_BOOKINGS_SHOWN:
-                break
-            bookings.append(booking)
+        bookings = await context.first_items(client.people.bookings(user_id, when=when), MAX_BOOKINGS_SHOWN)
         return bookings, {space.id: space for space in await client.spaces()}
 
     bookings, spaces = context.run(work, explain=hints.advise)

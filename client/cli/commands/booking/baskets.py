@@ -77,7 +77,8 @@ def basket(places: list[re.Match[str]], space_id: str | None) -> None:
     context.show({"items": bookings}, *lines)
 
 
-def _as_typed(place: Alternative, space: Space | None) -> str:
+def _as_typed(place: Alternative, spaces: dict[str, Space]) -> str:
+    space = spaces.get(place.space_id)
     minutes = int(place.ends_at.timestamp() - place.starts_at.timestamp()) // 60
     slots = minutes // space.slot_minutes if space else 1
     return f"{place.seat_id} {place.starts_at:%Y-%m-%d %H:%M}{f' x{slots}' if slots > 1 else ''}"
@@ -91,13 +92,10 @@ def _offer_basket(refused: Refused, asked: list[str], spaces: dict[str, Space], 
         hints.advise(refused)
     if len(items) != len(asked) or not all(item.code == "ok" or item.alternatives for item in items):
         return
-    replacements = []
-    for text, item in zip(asked, items, strict=True):
-        if item.code == "ok":
-            replacements.append(text)
-            continue
-        place = item.alternatives[0]
-        replacements.append(_as_typed(place, spaces.get(place.space_id)))
+    replacements = [
+        text if item.code == "ok" else _as_typed(item.alternatives[0], spaces)
+        for text, item in zip(asked, items, strict=True)
+    ]
     if len(set(replacements)) < len(replacements):
         return  # Two items got the same alternative, so the suggested basket would fail.
     option = f" --space {space_id}" if space_id else ""

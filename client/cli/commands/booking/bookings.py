@@ -51,8 +51,7 @@ def print_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> 
     for name, item in zip(asked, refused.problem.items, strict=False):
         terminal.echo(f"  {name}: {'free' if item.code == 'ok' else format_refusal(item)}", err=True)
         for place in item.alternatives:
-            space = spaces.get(place.space_id)
-            when = render.span(place.starts_at, place.ends_at, space.timezone if space else None)
+            when = render.span_in(place, spaces)
             terminal.echo(f"    free instead: {place.seat_id}  {when}", err=True)
     if refused.problem.items and refused.problem.contact:
         terminal.echo(f"Front desk: {refused.problem.contact}", err=True)
@@ -71,9 +70,12 @@ def format_refusal(item: Placed | Occurrence | Moved | PreviewedDate) -> str:
 
 
 def describe_booking(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
-    space = spaces.get(booking.space_id)
-    when = render.span(booking.starts_at, booking.ends_at, space.timezone if space else None)
-    return f"{what} {booking.seat_label} in {space.name if space else booking.space_id}: {when}  {booking.id}"
+    return f"{_headline(what, booking, spaces)}  {booking.id}"
+
+
+def _headline(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
+    name = spaces[booking.space_id].name if booking.space_id in spaces else booking.space_id
+    return f"{what} {booking.seat_label} in {name}: {render.span_in(booking, spaces)}"
 
 
 @click.command()
@@ -94,8 +96,7 @@ def steps(booking_id: str) -> None:
     items, spaces = context.run(work, explain=hints.advise)
     table = render.table("At", "What", "Seat", "When", "Why")
     for step in items:
-        space = spaces.get(step.space_id)
-        when = render.span(step.starts_at, step.ends_at, space.timezone if space else None)
+        when = render.span_in(step, spaces)
         at = f"{step.at:%Y-%m-%d %H:%M}"
         table.add_row(at, step.kind, step.seat_id, when, step.reason or "")
     context.show({"items": items}, table)
@@ -230,11 +231,9 @@ def book(
             refused, spaces, space_id, seat, date, time or "", slots, extra_options, having
         ),
     )
-    space = spaces.get(booking.space_id)
-    when = render.span(booking.starts_at, booking.ends_at, space.timezone if space else None)
     context.show(
         booking,
-        f"{render.booked(booking)} {booking.seat_label} in {space.name if space else booking.space_id}: {when}",
+        _headline(render.booked(booking), booking, spaces),
         *check_in_hint(booking),
         f"Cancel it with: deskraft cancel {booking.id}{context.server_option()}",
     )

@@ -111,8 +111,7 @@ def waitlist_show(waiting_id: str | None, login: str | None) -> None:
     items, spaces = context.run(work, explain=hints.advise)
     table = render.table("When", "Space", "Seat", "State", "Waiting", whole="Waiting")
     for item in items:
-        space = spaces.get(item.space_id)
-        when = render.span(item.starts_at, item.ends_at, space.timezone if space else None)
+        when = render.span_in(item, spaces)
         state = {"waiting": f"number {item.position}", "promoted": f"booked as {item.booking_id}"}.get(
             item.status, item.status
         )

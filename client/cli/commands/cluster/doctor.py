@@ -8,12 +8,12 @@ from collections.abc import Iterator
 from pathlib import Path
 lazy import platform
 lazy import tarfile
-lazy from importlib.metadata import PackageNotFoundError, version
 
 import click
 import msgspec
 from msgspec.structs import replace
 
+import deskraft
 from deskraft.client.cli import context, terminal
 from deskraft.client.doctor_loopback import loopback_hint
 from deskraft.client.errors import DeskraftError
@@ -162,13 +162,9 @@ def _without_bookings(examined: Examined) -> Examined:
 
 
 def _about() -> dict[str, str]:
-    try:
-        program = version("deskraft")
-    except PackageNotFoundError:
-        program = "unknown"
     return {
         "made_at": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
-        "program": program,
+        "program": deskraft.__version__,
         "python": platform.python_version(),
         "system": platform.platform(),
     }

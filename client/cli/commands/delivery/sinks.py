@@ -133,12 +133,8 @@ def letters(sink_id: str, limit: int) -> None:
     """
 
     async def work(client: Client) -> tuple[list[DeadLetter], bool]:
-        dead_letters: list[DeadLetter] = []
-        async for letter in client.sinks.letters(sink_id):
-            if len(dead_letters) == limit:
-                return dead_letters, True
-            dead_letters.append(letter)
-        return dead_letters, False
+        dead_letters = await context.first_items(client.sinks.letters(sink_id), limit + 1)
+        return dead_letters[:limit], len(dead_letters) > limit
 
     dead_letters, more = context.run(work, hints.advise)
     if not dead_letters:

@@ -83,7 +83,8 @@ def carry_out(
     if result.table is not None:
         table_reading.report(result.table)
     if dry_run:
-        desks, bookings = len(result.assignments), _booking_count(result)
+        desks = len(result.assignments)
+        bookings = result.affected - desks - len(result.zone_moves)
         ending = f" and {desks} fixed desks would end" if desks else ""
         summary = f"{bookings} bookings would be affected{ending}; nothing was done."
         listing = partial(_list_consented, result)
@@ -135,10 +136,6 @@ def format_days(days: SpecialDays) -> str:
 
 def _losing_time(desk: EndedAssignment) -> str:
     return f"The fixed desk of {_holder(desk)} at {desk.seat_label} loses time and stays assigned."
-
-
-def _booking_count(preview: SpaceChange) -> int:
-    return preview.affected - len(preview.assignments) - len(preview.zone_moves)
 
 
 def _list_consented(preview: SpaceChange) -> None:

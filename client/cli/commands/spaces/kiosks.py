@@ -34,14 +34,9 @@ def list_kiosks(space_id: str) -> None:
     kiosks = context.run(lambda client: client.kiosks(space_id), explain)
     table = render.table("Name", "Shows", "", "Screen", "Address", whole="Screen")
     for screen in kiosks:
-        table.add_row(
-            screen.name, screen.seat_id or "all seats", _initials(screen), screen.id, _address(screen)
-        )
+        initials = "with initials" if screen.initials else ""
+        table.add_row(screen.name, screen.seat_id or "all seats", initials, screen.id, _address(screen))
     context.show({"items": kiosks}, table if kiosks else f"{space_id} has no screens.")
-
-
-def _initials(found: Kiosk) -> str:
-    return "with initials" if found.initials else ""
 
 
 def _address(found: Kiosk) -> str:

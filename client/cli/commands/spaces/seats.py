@@ -94,21 +94,7 @@ _describing = context.stacked(
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT_AS_TYPED)
 @_describing
 @context.writing
-def add(
-    space_id: str,
-    seat_id: str,
-    label: str | None,
-    zone: str | None,
-    attributes: tuple[str, ...],
-    fields: tuple[str, ...],
-    place: tuple[int, int] | None,
-    floor: str | None,
-    turn: int | None,
-    size: tuple[int, int] | None,
-    offset: tuple[int, int] | None,
-    kind: str | None,
-    capacity: int | None,
-) -> None:
+def add(space_id: str, seat_id: str, zone: str | None, fields: tuple[str, ...], **details: Any) -> None:
     """Add a seat.
 
     \b
@@ -117,12 +103,8 @@ def add(
     """
 
     async def work(client: Client) -> SpaceChange:
-        premises = client.premises
-        return await premises.add_seat(
-            space_id, seat_id, label=label, zone=zone or "", attributes=attributes, place=place,
-            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn, size=size, offset=offset,
-            kind=kind, capacity=capacity,
-        )  # fmt: skip
+        values = await _fields(client.premises, space_id, fields)
+        return await client.premises.add_seat(space_id, seat_id, zone=zone or "", fields=values, **details)
 
     change = context.run(work, explain)
     show_change(change, f"Added {seat_id} to {space_id}.")
@@ -133,22 +115,7 @@ def add(
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
 @_describing
 @changing
-def set_seat(
-    space_id: str,
-    seat_id: str,
-    label: str | None,
-    zone: str | None,
-    attributes: tuple[str, ...],
-    fields: tuple[str, ...],
-    place: tuple[int, int] | None,
-    floor: str | None,
-    turn: int | None,
-    size: tuple[int, int] | None,
-    offset: tuple[int, int] | None,
-    kind: str | None,
-    capacity: int | None,
-    **terms: Any,
-) -> None:
+def set_seat(space_id: str, seat_id: str, fields: tuple[str, ...], **details: Any) -> None:
     """Change a seat's details, such as its label or position.
 
     New attributes replace the old ones; custom fields that you do not name are unchanged.
@@ -158,14 +125,12 @@ def set_seat(
       deskraft space seat set hq A1 --at 0 0 --attribute window --attribute monitor
       deskraft space seat set hq A1 --field standing --field screen=27
     """
-    new_attributes = attributes or None
+    terms = {name: details.pop(name) for name in ("if_affected", "reason", "dry_run")}
+    details["attributes"] = details["attributes"] or None
 
     async def change(premises: Premises, how: dict[str, Any]) -> SpaceChange:
-        return await premises.revise_seat(
-            space_id, seat_id, label=label, zone=zone, attributes=new_attributes, place=place,
-            fields=await _fields(premises, space_id, fields), floor=floor, turn=turn, size=size, offset=offset,
-            kind=kind, capacity=capacity, **how,
-        )  # fmt: skip
+        values = await _fields(premises, space_id, fields)
+        return await premises.revise_seat(space_id, seat_id, fields=values, **details, **how)
 
     carry_out(change, terms, f"Changed {seat_id}.")
 

@@ -13,11 +13,6 @@ lazy from deskraft.client._async_client import Client
 Json = dict[str, Any]
 
 
-def entry_named(entries: list[Json], key: str, name: str) -> Json:
-    """Return the entry whose `key` is `name`, or a new one."""
-    return next((entry for entry in entries if entry[key] == name), {key: name})
-
-
 def with_limits(entries: list[Json], key: str, name: str, changes: Mapping[str, object]) -> list[Json]:
     """Return the request's list that changes the limits of `name`, or removes them if there are no changes.
 
@@ -25,7 +20,7 @@ def with_limits(entries: list[Json], key: str, name: str, changes: Mapping[str, 
     """
     by_name: dict[str, dict[str, Any]] = {entry[key]: entry | {"policy": {}} for entry in entries}
     if changes:
-        by_name[name] = entry_named(entries, key, name) | {"policy": dict(changes)}
+        by_name[name] = by_name.get(name, {key: name}) | {"policy": dict(changes)}
     else:
         by_name.pop(name, None)
     return [without_unset(entry) for entry in by_name.values()]

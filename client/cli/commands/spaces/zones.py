@@ -2,13 +2,11 @@
 
 import click
 
-from deskraft.client.admin.admin_spaces import SpaceChange
 from deskraft.client.cli import completion, context
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.write_back import Json, revise_space, without_unset
 from deskraft.client.models import ZoneRules
 from deskraft.wire.names import Spellings
-lazy from deskraft.client._async_client import Client
 
 _RESTRICTIONS = ("groups", "approval_minutes", "passes_required")
 
@@ -83,10 +81,7 @@ def zone(
         entries = [without_unset(each, "approval_minutes", "passes_required") for each in rules.values()]
         return {"zone_rules": entries}
 
-    async def work(client: Client) -> SpaceChange:
-        return await revise_space(client, space_id, change)
-
-    revised = context.run(work, explain)
+    revised = context.run(lambda client: revise_space(client, space_id, change), explain)
     audience = f"for {', '.join(rule['groups'])}" if rule.get("groups") else "for all users"
     conditions = ", and staff approves bookings there" if rule.get("approval_minutes") else ""
     conditions += ", with a pass" if rule.get("passes_required") else ""
