@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import error_of, execute_resolved, submit
+from deskraft.api.auth.handlers import submit_no_content, submit_resolved
 from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.auth.person_lookup import UNKNOWN_NAME, MayKnow, known_to, person_named
 from deskraft.api.auth.request_context import RequestContext
@@ -72,9 +72,7 @@ ROUTES = Routes()
 
 @ROUTES.get("/api/v1/me/favourites", "List my favourite seats", {200: FavouritesView})
 async def get_favourites(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     return json_response(FavouritesView(favourites_of(state, user.id)), context.index)
 
 
@@ -103,19 +101,15 @@ async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.R
     seats = tuple((seat.space_id, seat.seat_id) for seat in body.seats)
     if len(set(seats)) < len(seats):
         raise ApiError("invalid-body", errors=[("/seats", "contains the same seat twice")])
-    state = await context.read_state()
-    user_id = context.user_of(state, context.identity()).id
-    if any(is_hidden(state, user_id, *seat) for seat in seats):
+    state, user = await context.read_user()
+    if any(is_hidden(state, user.id, *seat) for seat in seats):
         raise ApiError("unknown-seat")
-    outcome = await submit(context, SetFavourites(seats), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, SetFavourites(seats), body)
 
 
 @ROUTES.get("/api/v1/me/deputies", "List my deputies, and the people I can book for", {200: DeputiesView})
 async def get_deputies(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     # Unbounded, because any number of users may name the caller as their deputy.
     named_by = state.accounts.represents
     represents = [
@@ -172,9 +166,7 @@ async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Respo
 
 @ROUTES.get("/api/v1/me/colleagues", "List the colleagues I follow, and my followers", {200: ColleaguesView})
 async def get_colleagues(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     followers = [_person(state, follower_id) for follower_id in state.accounts.followers.get(user.id, ())]
     return json_response(ColleaguesView(colleagues_of(state, user.id), followers), context.index)
 
@@ -232,9 +224,7 @@ async def _name_people(
             ids.append(user.id)
         return command(tuple(ids))
 
-    outcome = await execute_resolved(context, body, build_command, "user-not-found")
-    if not outcome.ok:
-        raise error_of(context, outcome)
+    outcome = await submit_resolved(context, body, build_command, "user-not-found")
     return empty_response(outcome.index)
 
 
@@ -250,9 +240,7 @@ def _may_name(state: State, own_id: str, command: type[SetDeputies | Follow]) ->
 
 @ROUTES.get("/api/v1/me/visibility", "Get who sees where I sit", {200: VisibilityView})
 async def get_visibility(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     return json_response(VisibilityView(shown_to(state, user.id)), context.index)
 
 
@@ -266,5 +254,4 @@ async def get_visibility(context: RequestContext, _: None) -> web.Response:
 )
 async def set_visibility(context: RequestContext, body: VisibilityBody) -> web.Response:
     command = ShowTo("" if body.shown_to == "nobody" else body.shown_to)
-    outcome = await submit(context, command, body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, body)

@@ -2,11 +2,11 @@
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.handlers import submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import directory_of
 from deskraft.node.contacts import has_opted_out
 from deskraft.statemachine.accounts.choices.model import SetListed
@@ -23,9 +23,7 @@ class ListingBody(Body, frozen=True):
 
 @ROUTES.get("/api/v1/me/directory", "Get whether I am in the directory", {200: ListingView})
 async def get_listing(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     return json_response(ListingView(directory_of(state), not has_opted_out(state, user.id)), context.index)
 
 
@@ -39,5 +37,4 @@ async def get_listing(context: RequestContext, _: None) -> web.Response:
 )
 async def set_listing(context: RequestContext, body: ListingBody) -> web.Response:
     """A user who has left the directory can be found only as if the cluster's setting were `directory: known`."""
-    outcome = await submit(context, SetListed(body.listed), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, SetListed(body.listed), body)

@@ -2,11 +2,10 @@
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
+from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response
 from deskraft.api.core.views.people import DisplayName, display_name_of
 from deskraft.statemachine.accounts.display_names.model import SetDisplayName
 
@@ -47,5 +46,4 @@ async def set_for_user(context: RequestContext, body: DisplayNameBody) -> web.Re
 
 
 async def _rename(context: RequestContext, user_id: str, body: DisplayNameBody) -> web.Response:
-    outcome = await submit(context, SetDisplayName(user_id, display_name_of(body.display_name)), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, SetDisplayName(user_id, display_name_of(body.display_name)), body)

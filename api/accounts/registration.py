@@ -11,7 +11,7 @@ from msgspec import Meta
 
 from deskraft.api.accounts.factors.passkeys import host_of
 from deskraft.api.accounts.sso.upkeep import seeded_state
-from deskraft.api.auth.handlers import require_admin, submit
+from deskraft.api.auth.handlers import require_admin, submit, submit_no_content
 from deskraft.api.auth.proof_of_work import ProvenBody, require_proof
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.secret_visibility import is_stepped_up
@@ -262,8 +262,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 )
 async def withdraw(context: RequestContext, _: None) -> web.Response:
     invitation_id = context.request.match_info["invitation_id"][: MAX_ID_CHARS + 1]
-    outcome = await submit(context, WithdrawInvitation(invitation_id), EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, WithdrawInvitation(invitation_id), EmptyBody())
 
 
 def join_url(context: RequestContext, code: str | None) -> str | None:

@@ -6,13 +6,13 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.accounts import tokens
-from deskraft.api.auth.handlers import require_admin, submit
+from deskraft.api.auth.handlers import require_admin, submit, submit_no_content
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.serializers import user_view
 from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
@@ -97,8 +97,7 @@ async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Revokes the account's tokens and cancels its own bookings. Bookings that the account made for other users are kept."""
     command = RemoveServiceAccount(tokens.service_in_path(context))
-    outcome = await submit(context, command, EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, EmptyBody())
 
 
 ROUTES.post(

@@ -17,7 +17,13 @@ from deskraft.api.accounts.sso.relying_party import (
     SsoError,
 )
 from deskraft.api.accounts.sso.verification import reason_of
-from deskraft.api.auth.handlers import error_of, execute_resolved, path_id_or_empty, require_admin, submit
+from deskraft.api.auth.handlers import (
+    path_id_or_empty,
+    require_admin,
+    submit,
+    submit_no_content,
+    submit_resolved,
+)
 from deskraft.api.auth.login_names import canonical_login, login_key_of
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.auth.request_context import RequestContext
@@ -245,8 +251,9 @@ def _domains(given: tuple[str, ...]) -> tuple[str, ...]:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Removes the provider's account links and ends the sessions opened through it. The accounts are kept."""
-    outcome = await submit(context, RemoveProvider(path_id_or_empty(context, "provider")), EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(
+        context, RemoveProvider(path_id_or_empty(context, "provider")), EmptyBody()
+    )
 
 
 @ROUTES.delete(
@@ -259,8 +266,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 async def unlink(context: RequestContext, _: None) -> web.Response:
     await require_admin(context)
     command = UnlinkIdentity(path_id_or_empty(context, "user_id"), path_id_or_empty(context, "provider"))
-    outcome = await submit(context, command, EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, EmptyBody())
 
 
 @ROUTES.put(
@@ -281,8 +287,7 @@ async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.
         if user is None:
             raise ApiError("user-not-found" if login_key_of(text) else "invalid-login")
         ids.append(user.id)
-    outcome = await submit(context, SetBreakGlass(tuple(ids)), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, SetBreakGlass(tuple(ids)), body)
 
 
 @ROUTES.post(
@@ -310,9 +315,7 @@ async def approve(context: RequestContext, body: AdmitBody) -> web.Response:
         login, existing = chosen_account(state, applicant_id, body.login, body.existing)
         return AnswerApplicant(applicant_id, True, *canonical_login(login), existing)
 
-    outcome = await execute_resolved(context, body, build_command, "user-not-found")
-    if not outcome.ok:
-        raise error_of(context, outcome)
+    outcome = await submit_resolved(context, body, build_command, "user-not-found")
     return empty_response(outcome.index)
 
 
@@ -331,8 +334,7 @@ async def decline(context: RequestContext, _: None) -> web.Response:
         login_key="",
         existing=False,
     )
-    outcome = await submit(context, command, EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, EmptyBody())
 
 
 def _view(context: RequestContext, it: Provider) -> ProviderView:

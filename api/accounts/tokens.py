@@ -7,14 +7,14 @@ from msgspec import Meta
 from msgspec.structs import asdict
 
 from deskraft.api.auth.access_tokens import text_of
-from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.handlers import submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.scopes import BY_SPACE, Scope
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.service_accounts.makers import made_by
@@ -88,11 +88,8 @@ async def make(context: RequestContext, body: TokenBody) -> web.Response:
 
 @ROUTES.get("/api/v1/me/tokens", "List my access tokens", {200: AccessTokensView})
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    return json_response(
-        AccessTokensView(tokens_of(state, context.user_of(state, identity).id)), context.index
-    )
+    state, user = await context.read_user()
+    return json_response(AccessTokensView(tokens_of(state, user.id)), context.index)
 
 
 @ROUTES.delete(
@@ -104,8 +101,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 async def revoke(context: RequestContext, _: None) -> web.Response:
     token_id = context.request.match_info["token_id"][: MAX_ID_CHARS + 1]
     command = RevokeToken(token_id, service_in_path(context))
-    outcome = await submit(context, command, EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, EmptyBody())
 
 
 def service_in_path(context: RequestContext) -> str:

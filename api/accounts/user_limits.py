@@ -5,7 +5,7 @@ from msgspec import UNSET
 
 from deskraft.api.accounts.users.schemas import BarredBody, LimitsBody, OwnPolicyBody
 from deskraft.api.accounts.warnings_response import warnings_response
-from deskraft.api.auth.handlers import error_of, execute_resolved, path_id
+from deskraft.api.auth.handlers import path_id, submit_resolved
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import LAST_YEAR
 from deskraft.api.core.problems import ApiError
@@ -42,11 +42,9 @@ async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
     replica, user_id = context.services.replica, path_id(context, "user_id", "user-not-found")
     usable_before = usable_accounts(replica.state, [user_id])
     flat_rates = FlatRatesBefore(replica.state, [user_id])
-    outcome = await execute_resolved(
+    outcome = await submit_resolved(
         context, body, lambda state: _command(state, user_id, body), "user-not-found"
     )
-    if not outcome.ok:
-        raise error_of(context, outcome)
     warnings = [*Spending(replica.state).warnings(usable_before), *await flat_rates.warnings(replica.state)]
     return warnings_response(warnings, outcome.index)
 

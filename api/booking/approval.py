@@ -124,7 +124,6 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
     "Approve a booking, as staff",
     {200: BookingView},
     body=EmptyBody,
-    body_optional=True,
     problems=_ANSWER_PROBLEMS,
     matched=True,
 )

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta, field
 
-from deskraft.api.auth.handlers import error_of, execute_resolved, path_id_or_empty, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, path_id_or_empty, submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import listed_owner, may_see
 from deskraft.api.booking.bookings.routes import OF_PERSON
@@ -17,7 +17,7 @@ from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.endpoint import WHEN
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, weekday_bits
 from deskraft.api.spaces.spaces.admin import consent_of
@@ -169,8 +169,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
 @ROUTES.delete(_ONE, "End a fixed desk now", {204: None}, problems=("forbidden", "assignment-not-found"))
 async def end(context: RequestContext, _: None) -> web.Response:
     """Staff only. Past days of the assignment remain in the reports."""
-    outcome = await submit(context, EndAssignment(*_ids(context)), EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, EndAssignment(*_ids(context)), EmptyBody())
 
 
 @ROUTES.patch(

@@ -5,7 +5,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, submit
+from deskraft.api.auth.handlers import path_id, submit, submit_resolved
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.routes import booking_response
 from deskraft.api.core.problems import ApiError
@@ -48,7 +48,6 @@ ROUTES = Routes()
     "Check in",
     {200: BookingView},
     body=EmptyBody,
-    body_optional=True,
     problems=(
         "booking-not-found",
         "booking-cancelled",
@@ -67,7 +66,6 @@ async def check_in(context: RequestContext, body: EmptyBody) -> web.Response:
     "Mark a booking as a no-show, for staff",
     {200: BookingView},
     body=EmptyBody,
-    body_optional=True,
     problems=("forbidden", *_NOT_RUNNING, "already-checked-in", "too-early-for-no-show"),
 )
 async def mark_no_show(context: RequestContext, body: EmptyBody) -> web.Response:
@@ -83,7 +81,6 @@ async def mark_no_show(context: RequestContext, body: EmptyBody) -> web.Response
     "Free the seat of a person who has left, for staff",
     {200: BookingView},
     body=EmptyBody,
-    body_optional=True,
     problems=("forbidden", *_NOT_RUNNING),
 )
 async def free_seat(context: RequestContext, body: EmptyBody) -> web.Response:
@@ -102,14 +99,12 @@ async def free_seat(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def set_rule(context: RequestContext, body: GraceBody) -> web.Response:
     space_id = context.request.match_info["space_id"]
-    outcome = await execute_resolved(
+    outcome = await submit_resolved(
         context,
         body,
         lambda state: SetCheckIn(space_id, body.grace_minutes) if space_id in state.spaces.by_id else None,
         "not-found",
     )
-    if not outcome.ok:
-        raise error_of(context, outcome)
     rule = outcome.result
     assert isinstance(rule, CheckInRule)
     view = CheckInView(rule.space_id, rule.grace_minutes, rule.revision)

@@ -31,7 +31,6 @@ ROUTES = Routes()
     "Undo the cancellation of a booking",
     {200: BookingView},
     body=EmptyBody,
-    body_optional=True,
     problems=(
         *("booking-not-found", "booking-completed", "booking-cancelled", "booking-changed"),
         *("cancelled-by-staff", "not-restorable", "too-many-changes", "series-day-taken"),

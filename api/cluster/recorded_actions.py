@@ -73,11 +73,8 @@ async def once[V: Struct](
     to the response's log index.
     """
     key = context.idempotency_key()
-    identity = context.identity()
     note = NoteAct(act.asked, act.subject, msgspec.json.encode(target).decode())
-    request_outcome = await context.execute(
-        note, scope=identity.user_id, key=key, body=body, session_id=identity.session_id
-    )
+    request_outcome = await context.execute_as_caller(note, body, key)
     if not request_outcome.ok:
         raise ApiError(request_outcome.code)
     # Client keys are printable, so the newline prevents a collision with them.
@@ -99,10 +96,7 @@ async def noted(
     context: RequestContext, what: str, subject: str, detail: str, *, key: str | None = None
 ) -> None:
     """Write a replicated audit record. Raises `ApiError`, or any exception from `Replica.execute`."""
-    note, identity = NoteAct(what, subject, detail), context.identity()
-    outcome = await context.execute(
-        note, scope=identity.user_id, key=key, body=EmptyBody(), session_id=identity.session_id
-    )
+    outcome = await context.execute_as_caller(NoteAct(what, subject, detail), EmptyBody(), key)
     if not outcome.ok:
         raise ApiError(outcome.code)
 

@@ -147,7 +147,6 @@ def reload_on_signal(services: Services) -> None:
     "Reload this node's configuration",
     {200: ReloadView},
     body=EmptyBody,
-    body_optional=True,
     problems=("change-refused", "forbidden"),
     step_up="node",
 )

@@ -176,22 +176,15 @@ async def _reviewed(
             review.errors.append(LineView(1, "too-many-rows", detail, str(MAX_IMPORTED_UPDATES)))
         if dry_run:
             return json_response(review.preview(table, table.reading()), context.index)
-        identity = context.identity()
         if review.held_despite_errors is not None:
             # The request's idempotency key is not used, because a retry must be refused too.
             doubts = ImportPeople(people=(), held=review.held_despite_errors)
-            await context.execute(
-                doubts, scope=identity.user_id, key=None, body=body, session_id=identity.session_id
-            )
+            await context.execute_as_caller(doubts, body, None)
         if review.errors:
             raise TableRefusedError(review.errors, table.reading())
         command, entries = review.command(entries)
-        outcome = await context.execute(
-            _bounded(command, body.what),
-            scope=identity.user_id,
-            key=context.idempotency_key(),
-            body=body,
-            session_id=identity.session_id,
+        outcome = await context.execute_as_caller(
+            _bounded(command, body.what), body, context.idempotency_key()
         )
         if outcome.code not in ("rules-changed", "duplicate-id"):
             break

@@ -12,7 +12,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.feed_secrets import hash_of
-from deskraft.api.auth.handlers import path_id, submit
+from deskraft.api.auth.handlers import path_id, submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.auth.secret_visibility import may_read_kiosk_key
@@ -21,7 +21,7 @@ from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.now import now_view
@@ -105,8 +105,7 @@ async def add(context: RequestContext, body: KioskBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     kiosk_id = context.request.match_info["kiosk_id"][: MAX_ID_CHARS + 1]
-    outcome = await submit(context, RemoveKiosk(_space_in_path(context), kiosk_id), EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, RemoveKiosk(_space_in_path(context), kiosk_id), EmptyBody())
 
 
 @ROUTES.get(

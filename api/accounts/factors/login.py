@@ -12,14 +12,14 @@ from deskraft.api.accounts.factors import codes, passkeys
 from deskraft.api.accounts.sessions.browser import session_cookie, signed_in
 from deskraft.api.accounts.sessions.routes import tokens_response
 from deskraft.api.auth import tickets
-from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.handlers import submit_no_content
 from deskraft.api.auth.pending_login import PENDING_MS, PendingLogIn
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import idle_ms
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.accounts.factors.checks import is_valid, next_code_ms
 from deskraft.statemachine.accounts.factors.model import PasskeyLogIn, StepUp, UserFactors
@@ -139,7 +139,6 @@ async def sign_in(context: RequestContext, body: FactorLogInBody) -> web.Respons
     "List the factors that a step-up can use",
     {200: FactorOptionsView},
     body=EmptyBody,
-    body_optional=True,
     keyed=False,
     problems=("fresh-login-needed",),
 )
@@ -162,8 +161,7 @@ async def step_up(context: RequestContext, body: ProofBody) -> web.Response:
         if is_repeated(context, user_factors.user_id)
         else await _proof(context, user_factors, body, context.identity().session_id)
     )
-    outcome = await submit(context, StepUp(proof), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, StepUp(proof), body)
 
 
 def is_repeated(context: RequestContext, scope: str) -> bool:
@@ -176,8 +174,8 @@ def is_repeated(context: RequestContext, scope: str) -> bool:
 
 
 async def _own(context: RequestContext) -> UserFactors:
-    state = await context.read_state()
-    user_factors = state.accounts.factors.get(context.user_of(state, context.identity()).id)
+    state, user = await context.read_user()
+    user_factors = state.accounts.factors.get(user.id)
     if context.services.config.web.authentication.strict_step_up:
         raise ApiError("fresh-login-needed", "Log out and in again, then do this within five minutes.")
     if user_factors is None:

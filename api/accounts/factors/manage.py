@@ -12,12 +12,12 @@ from deskraft.api.accounts.factors.login import ProofBody, is_repeated
 from deskraft.api.accounts.users.me import confirm_identity, factors_of
 from deskraft.api.accounts.users.schemas import GivenPassword
 from deskraft.api.auth import tickets
-from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
+from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.spaces.qr_codes import qr_code
 from deskraft.statemachine.accounts.factors.checks import is_required
 from deskraft.statemachine.accounts.factors.model import (
@@ -78,8 +78,7 @@ ROUTES = Routes()
 
 @ROUTES.get("/api/v1/me/factors", "List my second factors", {200: FactorsView}, for_enrolment=True)
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    state = await context.read_state()
-    user = context.user_of(state, context.identity())
+    state, user = await context.read_user()
     user_factors = state.accounts.factors.get(user.id)
     by_password = (
         user.password_hash != NO_PASSWORD and context.identity().session_id not in state.sso.sessions
@@ -183,7 +182,6 @@ async def _verified(context: RequestContext, body: NewFactorBody) -> Factor:
     "Replace my recovery codes",
     {200: RecoveryCodesView},
     body=EmptyBody,
-    body_optional=True,
     step_up="log",
 )
 async def _with_recovery_codes(
@@ -225,8 +223,7 @@ async def _with_recovery_codes(
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Removing the last factor also deletes the recovery codes."""
-    outcome = await submit(context, RemoveFactor(path_id_or_empty(context, "factor_id")), EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, RemoveFactor(path_id_or_empty(context, "factor_id")), EmptyBody())
 
 
 @ROUTES.post(
@@ -234,14 +231,12 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     "Confirm that a second factor is mine",
     {204: None},
     body=EmptyBody,
-    body_optional=True,
     problems=("factor-not-found",),
     step_up="log",
 )
 async def keep(context: RequestContext, body: EmptyBody) -> web.Response:
     """Clears the factor's `needs_review` flag, so that a passkey can again be used to log in without a password."""
-    outcome = await submit(context, KeepFactor(path_id_or_empty(context, "factor_id")), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, KeepFactor(path_id_or_empty(context, "factor_id")), body)
 
 
 @ROUTES.get(
@@ -265,8 +260,7 @@ async def policy(context: RequestContext, _: None) -> web.Response:
     example={"required_of": "admins"},
 )
 async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Response:
-    outcome = await submit(context, RequireFactors(body.required_of), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, RequireFactors(body.required_of), body)
 
 
 @ROUTES.post(
@@ -274,11 +268,9 @@ async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Res
     "Remove all second factors of a user",
     {204: None},
     body=EmptyBody,
-    body_optional=True,
     problems=("forbidden", "user-not-found"),
     step_up="log",
 )
 async def reset(context: RequestContext, body: EmptyBody) -> web.Response:
     """Removes the user's factors, and ends their sessions and access tokens. Administrators cannot reset their own factors."""
-    outcome = await submit(context, ResetFactors(path_id_or_empty(context, "user_id")), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, ResetFactors(path_id_or_empty(context, "user_id")), body)

@@ -5,7 +5,7 @@ from bisect import bisect_left, bisect_right
 from aiohttp import web
 
 from deskraft.api.accounts.security_log.views import own_numbers, security_view
-from deskraft.api.auth.handlers import require_admin, submit
+from deskraft.api.auth.handlers import require_admin, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.local_time import instant_of_ms
@@ -15,7 +15,7 @@ from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, tex
 from deskraft.api.core.routing.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.routing.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, next_link
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import content_response, empty_response, json_response
+from deskraft.api.core.transport.responses import content_response, json_response
 from deskraft.statemachine.accounts.security_log.model import DisownRecord
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
 from deskraft.statemachine.state import State
@@ -32,9 +32,7 @@ ROUTES = Routes()
     "/api/v1/me/security-log", "List my security log", {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR)
 )
 async def own(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     return _page(context, state, own_numbers(state, user.id), user.id)
 
 
@@ -43,19 +41,15 @@ async def own(context: RequestContext, _: None) -> web.Response:
     "Report a security log record as not mine",
     {204: None},
     body=EmptyBody,
-    body_optional=True,
     problems=("not-found", "forbidden", "step-up-needed"),
 )
 async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
     """Ends the user's other sessions, access tokens, calendar feeds, push subscriptions and deputies."""
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     number = _number(context.request.match_info["number"])
     if number not in own_numbers(state, user.id):
         raise ApiError("not-found", "Your security log has no such record.")
-    outcome = await submit(context, DisownRecord(number), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, DisownRecord(number), body)
 
 
 @ROUTES.get(

@@ -5,11 +5,10 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.handlers import submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response
 from deskraft.statemachine.accounts.users.model import EndAllSessions
 
 
@@ -41,5 +40,4 @@ async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Resp
     """Ends every session except the caller's. `tokens` also revokes all access tokens and password reset
     links. Open event streams close within about 15 seconds.
     """
-    outcome = await submit(context, EndAllSessions(body.tokens), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, EndAllSessions(body.tokens), body)

@@ -99,7 +99,6 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
     {200: PageTokenView, 204: None},
     access="page",
     body=EmptyBody,
-    body_optional=True,
     problems=("foreign-page", "unauthenticated"),
     keyed=False,
 )

@@ -85,7 +85,6 @@ async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
     {200: ChallengeView},
     access="page",
     body=EmptyBody,
-    body_optional=True,
     problems=("foreign-page",),
     keyed=False,
 )

@@ -11,7 +11,7 @@ from contextlib import suppress
 from aiohttp import web
 
 from deskraft.api.accounts.sessions.schemas import LoginBody, RefreshBody, RegisterBody, SignInBody
-from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.handlers import submit_no_content
 from deskraft.api.auth.login_names import canonical_login, login_key_of
 from deskraft.api.auth.login_throttle import Attempt
 from deskraft.api.auth.password_hashing import source_of
@@ -23,7 +23,7 @@ from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.people import display_name_of
 from deskraft.api.core.views.serializers import me_view, user_view
@@ -350,20 +350,17 @@ async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
     "Log out",
     {204: None},
     body=EmptyBody,
-    body_optional=True,
     with_one_time_password=True,
 )
 async def log_out(context: RequestContext, body: EmptyBody) -> web.Response:
     """Ends the session on every node at once."""
-    outcome = await submit(context, CloseSession(), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, CloseSession(), body)
 
 
 @ROUTES.get("/api/v1/me", "Get the current user", {200: MeView}, with_one_time_password=True)
 async def me(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    return json_response(me_view(state, context.user_of(state, identity)), context.index)
+    state, user = await context.read_user()
+    return json_response(me_view(state, user), context.index)
 
 
 def _session_of(outcome: Outcome) -> Session:

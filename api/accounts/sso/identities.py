@@ -6,11 +6,11 @@ from deskraft.api.accounts.sso.login import PATH, provider_in_path
 from deskraft.api.accounts.users.me import confirm_identity, identities_of
 from deskraft.api.accounts.users.schemas import GivenPassword
 from deskraft.api.auth import tickets
-from deskraft.api.auth.handlers import path_id_or_empty, submit
+from deskraft.api.auth.handlers import path_id_or_empty, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.statemachine.accounts.sso.model import UnlinkIdentity
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 from deskraft.wire.sso import IdentitiesView, LinkView, ProviderNameView
@@ -27,8 +27,7 @@ ROUTES = Routes()
 
 @ROUTES.get("/api/v1/me/identities", "List my links to identity providers", {200: IdentitiesView})
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    state = await context.read_state()
-    user = context.user_of(state, context.identity())
+    state, user = await context.read_user()
     providers = [ProviderNameView(provider.id, provider.name) for provider in state.sso.providers.values()]
     return json_response(
         IdentitiesView(identities_of(state, user.id), providers, user.password_hash != NO_PASSWORD),
@@ -67,5 +66,4 @@ async def link(context: RequestContext, body: LinkBody) -> web.Response:
 async def unlink(context: RequestContext, _: None) -> web.Response:
     """Ends the sessions that were opened through this provider. Only links that the user created can be removed."""
     command = UnlinkIdentity(context.identity().user_id, path_id_or_empty(context, "provider"))
-    outcome = await submit(context, command, EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, EmptyBody())

@@ -17,7 +17,7 @@ from deskraft.api.accounts.security_log.views import own_numbers, security_view
 from deskraft.api.accounts.sessions.routes import names_here
 from deskraft.api.accounts.tokens import tokens_of
 from deskraft.api.accounts.users.schemas import ChangePasswordBody, EraseBody
-from deskraft.api.auth.handlers import path_id, submit
+from deskraft.api.auth.handlers import path_id, submit_no_content
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.attending import attended_by
@@ -34,7 +34,7 @@ from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.endpoint import CURSOR
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.assignments import assignment_view
 from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.people import shown_to
@@ -108,8 +108,7 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
             body.new_password, user.login, local_names, context.remaining_seconds(), source, "/new_password"
         )
     verified_hash = user.password_hash if user is not None else ""
-    outcome = await submit(context, ChangePassword(verified_hash, new_hash), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, ChangePassword(verified_hash, new_hash), body)
 
 
 @ROUTES.delete(
@@ -127,8 +126,9 @@ async def erase(context: RequestContext, body: EraseBody) -> web.Response:
     if user is not None:
         replica = context.services.replica
         await refuse_open_invoice(replica.state, user.id, replica.now_ms())
-    outcome = await submit(context, EraseAccount(user.password_hash if user is not None else ""), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(
+        context, EraseAccount(user.password_hash if user is not None else ""), body
+    )
 
 
 @ROUTES.post(
@@ -136,14 +136,12 @@ async def erase(context: RequestContext, body: EraseBody) -> web.Response:
     "End all my sessions",
     {204: None},
     body=EmptyBody,
-    body_optional=True,
     problems=("step-up-needed",),
     with_one_time_password=True,
 )
 async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Response:
     """Ends all of the caller's sessions, including the current session."""
-    outcome = await submit(context, EndSessions(target_session_id=""), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, EndSessions(target_session_id=""), body)
 
 
 @ROUTES.delete(
@@ -155,15 +153,12 @@ async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Re
 )
 async def end_session(context: RequestContext, _: None) -> web.Response:
     session_id = path_id(context, "session_id", "session-not-found")
-    outcome = await submit(context, EndSessions(session_id), EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, EndSessions(session_id), EmptyBody())
 
 
 @ROUTES.get("/api/v1/me/sessions", "List my sessions", {200: SessionsView}, with_one_time_password=True)
 async def sessions(context: RequestContext, _: None) -> web.Response:
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     return json_response(SessionsView(_sessions(context, state, user)), context.index)
 
 
@@ -174,9 +169,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     A response has at most 2,000 bookings, newest first; follow `next` for the rest. A series is on the same
     page as its first booking.
     """
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     profile = profile_view(as_known_to(state, user.id), user)
     session_views = _sessions(context, state, user)
     notification_settings = notifications_view(state, user.id)
@@ -194,7 +187,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
             await asyncio.sleep(0)
             # Installing a snapshot may have replaced the state during the pause.
             state = context.services.replica.state
-            context.user_of(state, identity)
+            context.user_of(state, context.identity())
         bookings.append(pre_encoded(booking_view(booking, state, status_at(booking, now_ms), user.id)))
         if steps := state.bookings.history_of(booking):
             histories[booking.id] = [history_entry_view(step, state) for step in steps]
@@ -207,7 +200,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     ]
     security_log = [pre_encoded(security_view(record, state, user.id)) async for record in paced(records)]
     state = context.services.replica.state
-    context.user_of(state, identity)
+    context.user_of(state, context.identity())
     waiting = [
         waiting_view(state, state.waitlist.by_id[waiting_id])
         for waiting_id in state.waitlist.by_user.get(user.id, ())

@@ -120,9 +120,7 @@ async def find_invitees(context: RequestContext, _: None) -> web.Response:
     While registration is open, which already reveals the logins, an exact login matches any user. The full
     name is then omitted, also after the caller has invited that user or named them as a deputy.
     """
-    identity = context.identity()
-    state = await context.read_state()
-    reader = context.user_of(state, identity)
+    state, reader = await context.read_user()
     is_staff = reader.role == "admin" or bool(staff_of(state, reader.id))
     may_know = known_to(state, reader)
     matches = await matching_people(

@@ -83,9 +83,7 @@ async def series_response(context: RequestContext, state: State) -> web.Response
 )
 async def mine(context: RequestContext, _: None) -> web.Response:
     """Staff can list another user's series only until those series are archived."""
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    state, user = await context.read_user()
     query = context.query
     limit, when = query.get("limit", DEFAULT_LIMIT), query.get("when")
     now_ms = context.services.replica.now_ms()

@@ -116,7 +116,6 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     "Promote a learner to a voter",
     {200: ChangeView},
     body=EmptyBody,
-    body_optional=True,
     problems=(
         "unknown-member",
         "not-caught-up",
@@ -214,7 +213,6 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     "Write a snapshot on this node",
     {200: SnapshotView},
     body=EmptyBody,
-    body_optional=True,
     problems=("forbidden", "no-room"),
 )
 async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:

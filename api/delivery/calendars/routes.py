@@ -18,13 +18,13 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.booking_lookup import visible_booking
 from deskraft.api.auth.feed_secrets import hash_of
-from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.handlers import submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import content_response, empty_response, json_response
+from deskraft.api.core.transport.responses import content_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.hidden_zones import is_hidden
 from deskraft.api.delivery.calendars.icalendar import calendar_of, calendar_of_booking
@@ -93,8 +93,7 @@ async def list_feeds(context: RequestContext, _: None) -> web.Response:
 @ROUTES.delete("/api/v1/me/calendars/{calendar_id}", "Delete a calendar feed", {204: None})
 async def close_feed(context: RequestContext, _: None) -> web.Response:
     feed_id = context.request.match_info["calendar_id"][: MAX_ID_CHARS + 1]
-    await submit(context, CloseCalendar(feed_id), EmptyBody())
-    return empty_response(context.index)
+    return await submit_no_content(context, CloseCalendar(feed_id), EmptyBody())
 
 
 @ROUTES.get(

@@ -6,12 +6,12 @@ from typing import get_args
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import require_admin, submit
+from deskraft.api.auth.handlers import require_admin, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.endpoint import SPACE
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.mail_texts.schemas import MailTextBody
 from deskraft.node.delivery.brand import brand_of
 from deskraft.node.delivery.mail.content import sample, usual_words, with_address, with_contact, with_footer
@@ -71,8 +71,7 @@ async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Resp
     """The placeholders `{seat}`, `{space}`, `{when}` and `{reason}` are filled in, and `{usual}` expands to the default text.
     Any other braces are rejected. An empty field restores the default. A space's template overrides the global template.
     """
-    outcome = await submit(context, PutMailText(_checked(body)), body)
-    return empty_response(outcome.index)
+    return await submit_no_content(context, PutMailText(_checked(body)), body)
 
 
 @ROUTES.post(

@@ -10,13 +10,13 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.handlers import submit, submit_no_content
 from deskraft.api.auth.key_upkeep import store_key
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.node.delivery.transports.factory import can_push
 from deskraft.node.delivery.transports.push_encryption import (
     AUTH_BYTES,
@@ -107,8 +107,7 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
 @ROUTES.delete("/api/v1/me/devices/{device_id}", "Remove a push subscription", {204: None})
 async def remove_device(context: RequestContext, _: None) -> web.Response:
     command = RemoveDevice(context.request.match_info["device_id"][: MAX_ID_CHARS + 1])
-    outcome = await submit(context, command, EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, EmptyBody())
 
 
 def _is(text: str, check: Callable[[bytes], bool]) -> bool:

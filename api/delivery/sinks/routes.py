@@ -10,7 +10,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import UNSET, Meta, UnsetType
 
-from deskraft.api.auth.handlers import path_id, require_admin, submit
+from deskraft.api.auth.handlers import path_id, require_admin, submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.secret_visibility import webhook_url
 from deskraft.api.core.local_time import instant_of_ms
@@ -19,7 +19,7 @@ from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.routing.paging import next_link
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.sinks.errors import current_error
 from deskraft.api.delivery.sinks.pending import pending_count
 from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, to_public_event
@@ -75,7 +75,6 @@ async def sink(context: RequestContext, _: None) -> web.Response:
     "Pause a sink",
     {200: SinkView},
     body=EmptyBody,
-    body_optional=True,
     problems=("sink-not-found", "forbidden"),
 )
 async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
@@ -88,7 +87,6 @@ async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
     "Resume a sink",
     {200: SinkView},
     body=EmptyBody,
-    body_optional=True,
     problems=("sink-not-found", "forbidden"),
 )
 async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
@@ -103,8 +101,7 @@ async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
     problems=("forbidden", "sink-not-found"),
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
-    await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
-    return empty_response(context.index)
+    return await submit_no_content(context, RemoveSink(_sink_id(context)), EmptyBody())
 
 
 @ROUTES.get(

@@ -13,7 +13,7 @@ import msgspec
 from aiohttp import web
 from msgspec import UNSET
 
-from deskraft.api.auth.handlers import path_id, require_admin, submit
+from deskraft.api.auth.handlers import path_id, require_admin, submit, submit_no_content
 from deskraft.api.auth.key_upkeep import store_webhook_key, stored_url
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.secret_visibility import webhook_url
@@ -21,7 +21,7 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.sinks.errors import current_error
 from deskraft.api.delivery.sinks.schemas import NewWebhookBody, RotateBody, WebhookChangeBody
@@ -188,8 +188,7 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     """The webhook's pending events and dead letters are discarded."""
-    await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
-    return empty_response(context.index)
+    return await submit_no_content(context, RemoveSink(_sink_id(context)), EmptyBody())
 
 
 @ROUTES.post(
@@ -197,7 +196,6 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     "Send a test event now",
     {200: WebhookTestView},
     body=EmptyBody,
-    body_optional=True,
     keyed=False,
     problems=("sink-not-found", "signing-key-lost", "forbidden"),
 )

@@ -75,7 +75,6 @@ async def get_job(context: RequestContext, _: None) -> web.Response:
     "Import the file of a dry run",
     {200: ImportJobView},
     body=EmptyBody,
-    body_optional=True,
     problems=_PROBLEMS,
     keyed=False,
 )

@@ -6,7 +6,14 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, require_admin, submit
+from deskraft.api.auth.handlers import (
+    error_of,
+    path_id,
+    require_admin,
+    submit,
+    submit_no_content,
+    submit_resolved,
+)
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
@@ -127,9 +134,7 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
             raise prepared
         return prepared
 
-    outcome = await execute_resolved(context, body, build_command, "unknown-space")
-    if not outcome.ok:
-        raise error_of(context, outcome)
+    outcome = await submit_resolved(context, body, build_command, "unknown-space")
     return empty_response(outcome.index)
 
 
@@ -195,16 +200,14 @@ async def _command_for(context: RequestContext, state: State, body: PictureBody)
         raise ApiError("too-many-pictures", f"All plans together may have {limits}. Remove an image first.")
     parts: list[str] = []
     if len(content) > MAX_PICTURE_BYTES or max(width, height) > MAX_PICTURE_PIXELS:
-        identity, now_ms = context.identity(), context.services.replica.now_ms()
+        now_ms = context.services.replica.now_ms()
         for start in range(0, len(content), MAX_PICTURE_BYTES):
             chunk = content[start : start + MAX_PICTURE_BYTES]
             parts.append(part_id(chunk))
             existing = state.spaces.picture_parts.get(parts[-1])
             # Store an old part again, because it could expire before the command is applied.
             if existing is None or existing.at_ms + UNUSED_PICTURE_PART_MS // 2 < now_ms:
-                outcome = await context.execute(
-                    AddPicturePart(chunk), scope=identity.user_id, key=None, body=body, session_id=identity.session_id
-                )  # fmt: skip
+                outcome = await context.execute_as_caller(AddPicturePart(chunk), body, None)
                 if not outcome.ok:
                     raise error_of(context, outcome)
         content = b""
@@ -222,8 +225,7 @@ async def _command_for(context: RequestContext, state: State, body: PictureBody)
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     command = RemovePicture(_space_in_path(context), context.query.get("floor", ""))
-    outcome = await submit(context, command, EmptyBody())
-    return empty_response(outcome.index)
+    return await submit_no_content(context, command, EmptyBody())
 
 
 @ROUTES.get(

@@ -12,7 +12,6 @@ from deskraft.api.core.routing.bodies import Body
 from deskraft.api.spaces.spaces.closures import windows_of_line
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
@@ -27,15 +26,10 @@ from deskraft.statemachine.spaces.spaces.zones import renamed
 
 async def rename_in_steps(context: RequestContext, body: Body, command: PutSeat | ChangeSeats) -> Outcome:
     """Execute a command with a `renaming`, and return its seats' outcome with the space's last revision."""
-    renaming, identity, state = command.renaming, context.identity(), context.services.replica.state
+    renaming, state = command.renaming, context.services.replica.state
     assert renaming is not None
     space = state.spaces.by_id[command.details.space_id if isinstance(command, PutSeat) else command.space_id]
     rules = rules_of(state, space.id)
-
-    async def execute(step: Command, key: str | None = None) -> Outcome:
-        return await context.execute(
-            step, scope=identity.user_id, key=key, body=body, session_id=identity.session_id
-        )
 
     async def revise(revision: str, change: ZoneRenaming) -> Outcome:
         revision_of_rules = ReviseSpace(
@@ -52,7 +46,7 @@ async def rename_in_steps(context: RequestContext, body: Body, command: PutSeat 
             street_address=space.street_address,
             contact=space.contact,
         )
-        return await execute(revision_of_rules)
+        return await context.execute_as_caller(revision_of_rules, body, None)
 
     revision = command.base_revision
     if renaming.inherited:
@@ -60,9 +54,8 @@ async def rename_in_steps(context: RequestContext, body: Body, command: PutSeat 
         if not isinstance(first.result, SpaceChange):
             return first
         revision = first.result.revision
-    outcome = await execute(
-        replace(command, base_revision=revision, renaming=None), context.idempotency_key()
-    )
+    move = replace(command, base_revision=revision, renaming=None)
+    outcome = await context.execute_as_caller(move, body, context.idempotency_key())
     if not renaming.emptied or not isinstance(outcome.result, SpaceChange):
         return outcome
     # Before version 11, a change of many seats does not return the space's revision. Its outcome has that

@@ -62,7 +62,8 @@ def _endpoint(call: Any) -> Iterator[str]:
     facts = {"Access": access.removesuffix(".")}
     for media_type, content in operation.get("requestBody", {}).get("content", {}).items():
         facts["Body"] = _type(content["schema"])
-        facts["Body"] += ", optional" * call.body_optional + " as a form" * media_type.endswith("urlencoded")
+        facts["Body"] += "" if call.needs_body else ", optional"
+        facts["Body"] += " as a form" * media_type.endswith("urlencoded")
         if example := content.get("example"):
             facts["Example"] = f"`{json.dumps(example, ensure_ascii=False)}`"
     responses = []
