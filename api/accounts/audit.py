@@ -13,11 +13,11 @@ from deskraft.api.core.routing.paging import (
     MAX_SCANNED,
     NDJSON,
     cursor_position,
-    next_link,
+    page_response,
 )
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import SUBJECT
-from deskraft.api.core.transport.responses import content_response, json_response
+from deskraft.api.core.transport.responses import content_response
 from deskraft.statemachine.accounts.audit.store import AuditRecord
 from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.state import State
@@ -48,8 +48,7 @@ async def audit(context: RequestContext, _: None) -> web.Response:
         if subject is None or record.subject == subject:
             items.append(_record_view(record, state))
     dropped_count = state.audit.count - len(state.audit)
-    extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_response(AuditView(items, dropped_count, cursor), context.index, extra=extra)
+    return page_response(context, AuditView(items, dropped_count, cursor), cursor)
 
 
 @ROUTES.get(

@@ -7,7 +7,6 @@ meantime, the client books the next one.
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress
-from datetime import time
 from itertools import islice
 from operator import itemgetter
 from typing import Any
@@ -24,7 +23,14 @@ from deskraft.api.booking.ranking import Drawbacks, Preference, Ranking
 from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routing.endpoint import DATE, SPACE, Parameter
+from deskraft.api.core.routing.endpoint import (
+    DATE,
+    SPACE,
+    Parameter,
+    checked_parameter,
+    count_parameter,
+    string_parameter,
+)
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.serializers import is_retired
@@ -46,42 +52,19 @@ _OF_THE_PURPOSE = ("forbidden", "user-not-found", "booking-not-found", "invalid-
 ROUTES = Routes()
 
 
-def _parse_clock(text: str) -> time:
-    at = parse_time(text)
-    if at is None:
-        raise parameter_error("time", "must be a local time such as 10:00, without an offset")
-    return at
-
-
-def _parse_slots(text: str) -> int:
-    if not (text.isascii() and text.isdigit() and len(text) <= 3 and 1 <= int(text) <= MAX_SLOTS):
-        raise parameter_error("slots", f"must be a whole number from 1 to {MAX_SLOTS}")
-    return int(text)
-
-
-def _parse_part(text: str) -> str:
-    if not 0 < len(text) <= MAX_TITLE_CHARACTERS:
-        raise parameter_error("part", "is not a valid day part")
-    return text
-
-
-TIME = Parameter(
+TIME = checked_parameter(
     "time",
     "The start, in the space's local time.",
     {"type": "string", "examples": ["10:00"]},
-    _parse_clock,
+    parse_time,
+    "must be a local time such as 10:00, without an offset",
 )
-SLOTS = Parameter(
-    "slots",
-    "The number of consecutive slots.",
-    {"type": "integer", "minimum": 1, "maximum": MAX_SLOTS, "default": 1},
-    _parse_slots,
-)
-PART = Parameter(
+SLOTS = count_parameter("slots", "The number of consecutive slots.", MAX_SLOTS, default=1, max_digits=3)
+PART = string_parameter(
     "part",
     "Instead of `time` and `slots`: one of the `day_parts` of the space, or `day`.",
-    {"type": "string", "minLength": 1, "maxLength": MAX_TITLE_CHARACTERS},
-    _parse_part,
+    MAX_TITLE_CHARACTERS,
+    "is not a valid day part",
 )
 
 

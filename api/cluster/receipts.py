@@ -12,8 +12,8 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import first_instant, instant_of_cell, zone_of
-from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routing.endpoint import DATE, Parameter
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.endpoint import DATE, checked_parameter, parse_number
 from deskraft.api.core.routing.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -28,22 +28,12 @@ MINUTES_PER_DAY = 24 * 60
 ROUTES = Routes()
 
 
-def _index(text: str) -> int | None:
-    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else None
-
-
-def _parse_as_of(text: str) -> int:
-    index = _index(text)
-    if index is None:
-        raise parameter_error("as_of", "must be a log index")
-    return index
-
-
-AS_OF = Parameter(
+AS_OF = checked_parameter(
     "as_of",
     "Return the state as of this log index.",
     {"type": "integer", "minimum": 0},
-    _parse_as_of,
+    lambda text: parse_number(text, MAX_INDEX_DIGITS),
+    "must be a log index",
 )
 
 
@@ -59,7 +49,7 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
     up to that index. A node retains the last 65,536 indexes, but none from before the snapshot that it started from.
     """
     replica = context.services.replica
-    index = _index(context.request.match_info["index"])
+    index = parse_number(context.request.match_info["index"], MAX_INDEX_DIGITS)
     if index is None:
         raise ApiError("not-found", "The index must be an integer.")
     digest = replica.receipt(index)

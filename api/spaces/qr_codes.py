@@ -11,9 +11,9 @@ import segno
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import MAX_NAME_CHARACTERS
-from deskraft.api.core.routing.endpoint import Parameter
+from deskraft.api.core.routing.endpoint import string_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.hidden_zones import is_hidden
@@ -56,18 +56,7 @@ def code_of_place(context: RequestContext, space_id: str, seat_id: str | None) -
     return qr_code(page_address(context, "door", space=space_id, seat=seat_id))
 
 
-def _parse_seat(text: str) -> str:
-    if not text or len(text) > MAX_NAME_CHARACTERS:
-        raise parameter_error("seat_id", "is not the id of a seat")
-    return text
-
-
-SEAT = Parameter(
-    "seat_id",
-    "A seat of the space.",
-    {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
-    _parse_seat,
-)
+SEAT = string_parameter("seat_id", "A seat of the space.", MAX_NAME_CHARACTERS, "is not the id of a seat")
 
 
 @ROUTES.get(

@@ -11,9 +11,15 @@ from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.bodies import EmptyBody
-from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, text_parameter
+from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, parse_number, text_parameter
 from deskraft.api.core.routing.http_context import MAX_INDEX_DIGITS
-from deskraft.api.core.routing.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, next_link
+from deskraft.api.core.routing.paging import (
+    AFTER,
+    EXPORTED_RECORDS,
+    MAX_SCANNED,
+    NDJSON,
+    page_response,
+)
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import content_response, json_response
 from deskraft.statemachine.accounts.security_log.model import DisownRecord
@@ -116,10 +122,9 @@ def _page(context: RequestContext, state: State, numbers: list[int], reader_id: 
             if len(items) == query.get("limit", DEFAULT_LIMIT):
                 break
     cursor = str(numbers[position]) if position else None
-    extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_response(SecurityLogView(items, SECURITY_LOG_DAYS, cursor), context.index, extra=extra)
+    return page_response(context, SecurityLogView(items, SECURITY_LOG_DAYS, cursor), cursor)
 
 
 def _number(text: str) -> int:
     """Parse a record number. Return 0, which no record has, for invalid input."""
-    return int(text) if text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS else 0
+    return parse_number(text, MAX_INDEX_DIGITS) or 0

@@ -11,8 +11,8 @@ from deskraft.api.booking.moves import MOVE_PROBLEMS
 from deskraft.api.booking.rooms.nearest import SpaceSearch, nearest_times
 from deskraft.api.booking.suggestions import TIME
 from deskraft.api.core.local_time import cell_of_local, instant_of_cell, zone_of
-from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routing.endpoint import DATE, SPACE, Parameter
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.endpoint import DATE, SPACE, count_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
@@ -35,20 +35,16 @@ USUAL_MINUTES = 60
 ROUTES = Routes()
 
 
-def _number(name: str, description: str, most: int, default: int) -> Parameter:
-    def parse(text: str) -> int:
-        if not (text.isascii() and text.isdigit() and len(text) <= 4 and 1 <= int(text) <= most):
-            raise parameter_error(name, f"must be a whole number from 1 to {most}")
-        return int(text)
-
-    schema = {"type": "integer", "minimum": 1, "maximum": most, "default": default}
-    return Parameter(name, description, schema, parse)
-
-
-PEOPLE = _number(
-    "people", "How many people the room must hold, including the organiser.", MAX_ROOM_CAPACITY, 1
+PEOPLE = count_parameter(
+    "people",
+    "How many people the room must hold, including the organiser.",
+    MAX_ROOM_CAPACITY,
+    default=1,
+    max_digits=4,
 )
-MINUTES = _number("minutes", "How long; rounded up to whole slots.", 24 * 60, USUAL_MINUTES)
+MINUTES = count_parameter(
+    "minutes", "How long; rounded up to whole slots.", 24 * 60, default=USUAL_MINUTES, max_digits=4
+)
 
 
 @ROUTES.get(

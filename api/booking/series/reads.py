@@ -14,7 +14,7 @@ from deskraft.api.core.local_time import (
     instant_of_ms,
 )
 from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, choice
-from deskraft.api.core.routing.paging import next_link
+from deskraft.api.core.routing.paging import page_response
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.serializers import booking_view, etag, status_at
@@ -104,8 +104,7 @@ async def mine(context: RequestContext, _: None) -> web.Response:
         MAX_SCANNED_SERIES,
     )
     items = [record_view(state, series) for series in page]
-    extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_response(SeriesPageView(items, cursor), context.index, extra=extra)
+    return page_response(context, SeriesPageView(items, cursor), cursor)
 
 
 def record_view(state: State, series: Series) -> SeriesRecordView:

@@ -1,7 +1,8 @@
 """Query parameters that select users, in lists, exports and the audit log."""
 
-from deskraft.api.core.problems import parameter_error
-from deskraft.api.core.routing.endpoint import Parameter, choice
+from dataclasses import replace
+
+from deskraft.api.core.routing.endpoint import choice, string_parameter
 from deskraft.api.core.views.people import search_key, searched_text
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_erased
@@ -11,22 +12,12 @@ from deskraft.statemachine.state import State
 MAX_SEARCH_CHARACTERS = MAX_ADDRESS_CHARS  # A search can be a whole email address.
 
 
-def _parse_search(text: str) -> str:
-    return search_key(_bounded("search", text))
-
-
-def _bounded(name: str, text: str) -> str:
-    if not 0 < len(text) <= MAX_SEARCH_CHARACTERS:
-        raise parameter_error(name, f"must have 1 to {MAX_SEARCH_CHARACTERS} characters")
-    return text
-
-
-SEARCH = Parameter(
+_SEARCH_TEXT = string_parameter(
     "search",
     "Search for parts of a login or display name, or for a whole email address or user id.",
-    {"type": "string", "minLength": 1, "maxLength": MAX_SEARCH_CHARACTERS},
-    _parse_search,
+    MAX_SEARCH_CHARACTERS,
 )
+SEARCH = replace(_SEARCH_TEXT, parse=lambda text: search_key(_SEARCH_TEXT.parse(text)))
 ROLE = choice("role", ("user", "admin"), "Only users with this role.")
 STAFF = choice("staff", ("yes", "no"), "Only users who are staff of some space, or of none.")
 BLOCKED = choice("blocked", ("yes", "no"), "Only users who are blocked, or are not.")
@@ -39,12 +30,7 @@ DUPLICATES = choice(
     ("yes", "no"),
     "Only users who share an email address with another active account, or do not.",
 )
-SUBJECT = Parameter(
-    "subject",
-    "Only actions on the object with this id.",
-    {"type": "string", "minLength": 1, "maxLength": MAX_SEARCH_CHARACTERS},
-    lambda text: _bounded("subject", text),
-)
+SUBJECT = string_parameter("subject", "Only actions on the object with this id.", MAX_SEARCH_CHARACTERS)
 
 
 def matches(user: User, search: str) -> bool:

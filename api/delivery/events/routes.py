@@ -14,7 +14,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.tokens import Identity
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routing.endpoint import LIMIT, Parameter
+from deskraft.api.core.routing.endpoint import LIMIT, Parameter, checked_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.compression import takes_gzip
 from deskraft.api.core.transport.responses import INDEX_HEADER, content_response, raw_json_response
@@ -45,13 +45,6 @@ _HEADERS["Vary"] = "Accept-Encoding"
 ROUTES = Routes()
 
 
-def _parse_place(text: str) -> EventPosition:
-    place = place_from(text)
-    if place is None:
-        raise parameter_error("after", "must be the id of an event, `index.position`, or 0")
-    return place
-
-
 def _words(name: str) -> Parameter:
     def parse(text: str) -> tuple[str, ...]:
         values = tuple(dict.fromkeys(text.split(",")))
@@ -72,11 +65,12 @@ def _words(name: str) -> Parameter:
     {200: EventsView},
     access="optional",
     query=(
-        Parameter(
+        checked_parameter(
             "after",
             "Return a JSON page of the events after this id; `0` starts at the oldest.",
             {"type": "string", "pattern": "^(0|[0-9]{1,16}\\.[0-9]{1,10})$"},
-            _parse_place,
+            place_from,
+            "must be the id of an event, `index.position`, or 0",
         ),
         LIMIT,
         _words("space"),

@@ -17,7 +17,7 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
-from deskraft.api.core.routing.paging import next_link
+from deskraft.api.core.routing.paging import page_response
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.sinks.errors import current_error
@@ -131,8 +131,7 @@ async def letters(context: RequestContext, _: None) -> web.Response:
             LetterView(place_text(row.place), row.attempts, instant_of_ms(row.at_ms), row.why, event)
         )
     cursor = items[-1].id if len(rows) > limit else None
-    extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_response(LettersView(items, cursor), context.index, extra=extra)
+    return page_response(context, LettersView(items, cursor), cursor)
 
 
 @ROUTES.post(

@@ -11,7 +11,7 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routing.endpoint import Parameter, choice
+from deskraft.api.core.routing.endpoint import Parameter, choice, string_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.imports.closing_days.public_holidays import (
@@ -43,12 +43,6 @@ ROUTES = Routes()
 def _parse_country(text: str) -> str:
     if len(text) != _COUNTRY_CHARACTERS or not text.isascii() or not text.isupper():
         raise parameter_error("country", "must be a code of two letters such as RU")
-    return text
-
-
-def _parse_region(text: str) -> str:
-    if len(text) > _REGION_CHARACTERS:
-        raise parameter_error("region", "is not a region of that country")
     return text
 
 
@@ -144,11 +138,12 @@ async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Re
             {"type": "string", "pattern": "^[A-Z]{2}$", "examples": ["RU"]},
             _parse_country,
         ),
-        Parameter(
+        string_parameter(
             "region",
             "One of the regions of the country.",
-            {"type": "string", "maxLength": _REGION_CHARACTERS},
-            _parse_region,
+            _REGION_CHARACTERS,
+            "is not a region of that country",
+            min_length=0,
         ),
         Parameter(
             "year",

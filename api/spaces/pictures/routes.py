@@ -15,9 +15,9 @@ from deskraft.api.auth.handlers import (
     submit_resolved,
 )
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
-from deskraft.api.core.routing.endpoint import Parameter
+from deskraft.api.core.routing.endpoint import Parameter, string_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import content_response, empty_response, json_response
 from deskraft.api.core.views.serializers import is_retired
@@ -78,17 +78,12 @@ class PicturePartBody(Body, frozen=True):
 ROUTES = Routes()
 
 
-def _parse_floor(text: str) -> str:
-    if len(text) > MAX_TITLE_CHARACTERS:
-        raise parameter_error("floor", f"must have {MAX_TITLE_CHARACTERS} characters at most")
-    return text
-
-
-FLOOR = Parameter(
+FLOOR = string_parameter(
     "floor",
     "The floor's name; if omitted, the main floor.",
-    {"type": "string", "maxLength": MAX_TITLE_CHARACTERS},
-    _parse_floor,
+    MAX_TITLE_CHARACTERS,
+    f"must have {MAX_TITLE_CHARACTERS} characters at most",
+    min_length=0,
 )
 
 

@@ -11,7 +11,7 @@ from deskraft.api.auth.rights import acts_for_in, managed_booking
 from deskraft.api.core.json_encoding import encode, pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, local_date, window_of
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routing.endpoint import DATE, Parameter, id_parameter
+from deskraft.api.core.routing.endpoint import DATE, Parameter, id_parameter, string_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.content import FOR_EVER, Content
 from deskraft.api.core.transport.pacing import paced
@@ -51,12 +51,6 @@ def _parse_attributes(text: str) -> tuple[Attribute, ...]:
     return attributes
 
 
-def _parse_zone(text: str) -> str:
-    if not 0 < len(text) <= MAX_TITLE_CHARACTERS:
-        raise parameter_error("zone", f"must have 1 to {MAX_TITLE_CHARACTERS} characters")
-    return text
-
-
 def _parse_conditions(text: str) -> tuple[str, ...]:
     conditions = tuple(text.split(","))
     if len(conditions) > MAX_CONDITIONS:
@@ -70,12 +64,7 @@ WITH_ATTRIBUTES = Parameter(
     {"type": "string", "examples": ["monitor,quiet"]},
     _parse_attributes,
 )
-IN_ZONE = Parameter(
-    "zone",
-    "Only seats of this zone.",
-    {"type": "string", "minLength": 1, "maxLength": MAX_TITLE_CHARACTERS},
-    _parse_zone,
-)
+IN_ZONE = string_parameter("zone", "Only seats of this zone.", MAX_TITLE_CHARACTERS)
 
 
 FITTING = Parameter(
