@@ -10,7 +10,7 @@ from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.auth.person_lookup import UNKNOWN_NAME, MayKnow, known_to, person_named
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.json_encoding import pre_encoded
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
@@ -100,7 +100,7 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
 async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.Response:
     seats = tuple((seat.space_id, seat.seat_id) for seat in body.seats)
     if len(set(seats)) < len(seats):
-        raise ApiError("invalid-body", errors=[("/seats", "contains the same seat twice")])
+        raise body_error("/seats", "contains the same seat twice")
     state, user = await context.read_user()
     if any(is_hidden(state, user.id, *seat) for seat in seats):
         raise ApiError("unknown-seat")
@@ -220,7 +220,7 @@ async def _name_people(
                 return None
             if user.id == own_id or user.id in ids:
                 reason = "must not be your own login" if user.id == own_id else "is listed twice"
-                raise ApiError("invalid-body", errors=[(f"/logins/{number}", reason)])
+                raise body_error(f"/logins/{number}", reason)
             ids.append(user.id)
         return command(tuple(ids))
 

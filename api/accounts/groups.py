@@ -8,7 +8,7 @@ from msgspec import Meta
 from deskraft.api.accounts.warnings_response import warnings_response
 from deskraft.api.auth.handlers import error_of, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.routing.routes import Routes
@@ -122,7 +122,7 @@ async def _checked_name(context: RequestContext, group_id: str, text: str, *, ne
     if stored is not None and name_key(name) == name_key(tidy_name(stored.name)):
         return name or stored.name
     if not name:
-        raise ApiError("invalid-body", errors=[("/name", "is blank")])
+        raise body_error("/name", "is blank")
 
     key = context.idempotency_key()
     is_retry = key is not None and state.outcome_of(user.id, key) is not None
@@ -164,9 +164,9 @@ async def change_members(context: RequestContext, body: MembersBody) -> web.Resp
     """
     user_ids = (*body.add, *body.remove)
     if len(set(user_ids)) < len(user_ids):
-        raise ApiError("invalid-body", errors=[("/add", "contains the same user twice")])
+        raise body_error("/add", "contains the same user twice")
     if len(user_ids) > MAX_GROUP_CHANGES:
-        raise ApiError("invalid-body", errors=[("/add", f"must contain at most {MAX_GROUP_CHANGES} users")])
+        raise body_error("/add", f"must contain at most {MAX_GROUP_CHANGES} users")
     command = ChangeGroup(_group_id(context), body.add, body.remove)
     replica = context.services.replica
     caller = replica.state.accounts.users.get(context.identity().user_id)

@@ -17,7 +17,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.secret_visibility import is_stepped_up
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
@@ -188,12 +188,10 @@ async def request_invitation(context: RequestContext, body: AskForInvitationBody
 async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     state, _user = await require_admin(context)
     if body.uses > 1 and (body.role == "admin" or body.address is not None):
-        raise ApiError(
-            "invalid-body", errors=[("/uses", "must be 1 when inviting an administrator or sending an email")]
-        )
+        raise body_error("/uses", "must be 1 when inviting an administrator or sending an email")
     name = display_name_of(body.display_name)
     if body.uses > 1 and (body.staff_of or name):
-        raise ApiError("invalid-body", errors=[("/uses", "must be 1 when inviting staff or setting a name")])
+        raise body_error("/uses", "must be 1 when inviting staff or setting a name")
     if body.address is not None:
         _refuse_odd(body.address)
         if not sends_mail(state):
@@ -272,7 +270,7 @@ def join_url(context: RequestContext, code: str | None) -> str | None:
 
 def _refuse_odd(address: str) -> None:
     if not is_address(address):
-        raise ApiError("invalid-body", errors=[("/address", "is not a valid email address")])
+        raise body_error("/address", "is not a valid email address")
 
 
 def _view(

@@ -9,7 +9,7 @@ from deskraft.api.accounts import tokens
 from deskraft.api.auth.handlers import require_admin, submit, submit_no_content
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -77,7 +77,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response:
     """For a bot, set `as_deputy` and make the account staff of a space. Members' own rules then bind it."""
     if body.as_deputy and body.role == "admin":
-        raise ApiError("invalid-body", errors=[("/as_deputy", "cannot be combined with the role `admin`")])
+        raise body_error("/as_deputy", "cannot be combined with the role `admin`")
     user_id = uuid7(context.services.replica.now_ms())
     command = AddServiceAccount(
         user_id, *canonical_login(body.login), body.role, body.description, body.as_deputy

@@ -11,7 +11,7 @@ from deskraft.api.auth.handlers import submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.scopes import BY_SPACE, Scope
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -58,14 +58,8 @@ ROUTES = Routes()
 async def make(context: RequestContext, body: TokenBody) -> web.Response:
     """The token is shown only in this response, and in a retry with the same `Idempotency-Key`."""
     if body.space_ids and (unbounded := sorted(set(body.scopes) - BY_SPACE)):
-        raise ApiError(
-            "invalid-body",
-            errors=[
-                (
-                    "/space_ids",
-                    f"cannot restrict {', '.join(unbounded)}: create a separate token for those scopes",
-                )
-            ],
+        raise body_error(
+            "/space_ids", f"cannot restrict {', '.join(unbounded)}: create a separate token for those scopes"
         )
     secrets = context.services.token_secrets
     token_id = uuid7(context.services.replica.now_ms())

@@ -8,7 +8,7 @@ from deskraft.api.accounts.warnings_response import warnings_response
 from deskraft.api.auth.handlers import path_id, submit_resolved
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import LAST_YEAR
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.views.unusable_passes import Spending, usable_accounts
 from deskraft.api.spaces.spaces.ended_flat_rates import FlatRatesBefore
@@ -59,7 +59,7 @@ def _command(state: State, user_id: str, body: LimitsBody) -> SetLimits:
 
 def _policies(state: State, stored: OwnLimits, bodies: tuple[OwnPolicyBody, ...]) -> tuple[OwnPolicy, ...]:
     if len({body.space_id for body in bodies}) < len(bodies):
-        raise ApiError("invalid-body", errors=[("/policies", "contains the same space twice")])
+        raise body_error("/policies", "contains the same space twice")
     by_space = {entry.space_id: entry for entry in stored.policies}
     group_ids = set(state.accounts.groups_of(stored.user_id))
     policies = []
@@ -80,8 +80,5 @@ def _cells(barred: BarredBody | None) -> tuple[int, int]:
     first = int(barred.starts_at.timestamp()) // CELL_SECONDS
     last = -(-int(barred.ends_at.timestamp()) // CELL_SECONDS)
     if not 0 <= first < last or barred.ends_at.year > LAST_YEAR:
-        raise ApiError(
-            "invalid-body",
-            errors=[("/barred/ends_at", "must be after starts_at and not too far in the future")],
-        )
+        raise body_error("/barred/ends_at", "must be after starts_at and not too far in the future")
     return first, last

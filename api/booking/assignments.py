@@ -12,7 +12,7 @@ from deskraft.api.auth.rights import listed_owner, may_see
 from deskraft.api.booking.bookings.routes import OF_PERSON
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.endpoint import WHEN
 from deskraft.api.core.routing.routes import Routes
@@ -104,11 +104,9 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
     last = NO_END if body.until is None else _day_of(body.until, "/until")
     weekdays = EVERY_WEEKDAY if body.weekdays is None else weekday_bits(body.weekdays)
     if last < first:
-        raise ApiError("invalid-body", errors=[("/until", "must not be before `from`")])
+        raise body_error("/until", "must not be before `from`")
     if not weekdays & weekdays_between(first, last):
-        raise ApiError(
-            "invalid-body", errors=[("/weekdays", "must include a day between `from` and `until`")]
-        )
+        raise body_error("/weekdays", "must include a day between `from` and `until`")
     replica = context.services.replica
 
     def build_command(state: State) -> AssignSeat | None:
@@ -256,7 +254,7 @@ def _day_of(text: str, pointer: str) -> int:
     day = parse_date(text)
     if day is None:
         reason = f"must be a date such as 2026-12-01, from {FIRST_YEAR} to {LAST_YEAR}"
-        raise ApiError("invalid-body", errors=[(pointer, reason)])
+        raise body_error(pointer, reason)
     return day.toordinal()
 
 
@@ -265,5 +263,5 @@ def _days_of(body: DateRangeBody) -> tuple[int, int]:
     last = first if body.last is None else _day_of(body.last, "/last")
     if not 0 <= last - first < MAX_RELEASED_DAYS:
         reason = f"must be `first` or a later date, and span at most {MAX_RELEASED_DAYS} days"
-        raise ApiError("invalid-body", errors=[("/last", reason)])
+        raise body_error("/last", reason)
     return first, last

@@ -8,7 +8,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -54,10 +54,7 @@ async def give_up(context: RequestContext, body: GiveUpSegmentBody) -> web.Respo
     await require_admin(context)
     replica, segment = context.services.replica, body.segment
     if segment not in (segments := replica.state.archive.view().segments):
-        raise ApiError(
-            "invalid-body",
-            errors=[("/segment", f"the archive has {len(segments)} segments, numbered from 0")],
-        )
+        raise body_error("/segment", f"the archive has {len(segments)} segments, numbered from 0")
     if await _has_no_intact_copy(context, body):
         await submit(context, GiveUpSegment(segment), body)
     elif segment not in replica.state.archive.lost:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.backups_kept import default_kept
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.endpoint import Parameter
 from deskraft.api.core.routing.routes import Routes
@@ -177,7 +177,7 @@ async def change(context: RequestContext, body: SettingsBody) -> web.Response:
     if backups is not UNSET:
         if rule is not None or sets_brand:
             reason = "cannot be combined with other settings: send those in a separate request"
-            raise ApiError("invalid-body", errors=[("/backups", reason)])
+            raise body_error("/backups", reason)
         schedule = OFF
         if backups is not None:
             keep = backups.keep or default_kept(state, backups.folder)
@@ -221,11 +221,11 @@ async def _logo(data: bytes) -> Logo:
     try:
         media_type, width, height, content = await asyncio.to_thread(cleaned, data)
     except NotAPictureError as error:
-        raise ApiError("invalid-body", errors=[("/logo", str(error))]) from None
+        raise body_error("/logo", str(error)) from None
     if media_type != "image/webp" and is_logo_valid(logo := Logo(media_type, width, height, content)):
         return logo
     reason = f"must be a PNG or JPEG of at most {MAX_PICTURE_BYTES >> 10} KiB and {MAX_PICTURE_PIXELS} pixels on each side"
-    raise ApiError("invalid-body", errors=[("/logo", reason)])
+    raise body_error("/logo", reason)
 
 
 def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
@@ -249,7 +249,7 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         domains = tuple(dict.fromkeys(domain.lower().removeprefix("@") for domain in body.mail_domains))
         for number, domain in enumerate(domains):
             if not is_address(f"x@{domain}"):
-                raise ApiError("invalid-body", errors=[(f"/mail_domains/{number}", "is not a domain")])
+                raise body_error(f"/mail_domains/{number}", "is not a domain")
     rule = RegistrationRule(
         registration=before.registration if body.registration is UNSET else body.registration,
         domains=domains,
@@ -269,9 +269,9 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         shown_to = "" if body.default_shown_to == "nobody" else body.default_shown_to
         rule = replace(rule, default_shown_to=shown_to)
     if 0 < rule.lapse_days < MIN_LAPSE_DAYS:
-        raise ApiError("invalid-body", errors=[("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")])
+        raise body_error("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")
     if rule.registration == "domain" and not domains:
-        raise ApiError("invalid-body", errors=[("/mail_domains", "must contain at least one domain")])
+        raise body_error("/mail_domains", "must contain at least one domain")
     if sets_admission and requires_address(rule) and not sends_mail(state):
         raise ApiError("no-mail")
     return rule

@@ -21,7 +21,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from deskraft.api.core.json_encoding import WrittenInstant
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.node.time_zones import FIRST_YEAR as FIRST_YEAR
 from deskraft.node.time_zones import LAST_YEAR as LAST_YEAR
 from deskraft.node.time_zones import UnknownZoneError as UnknownZoneError
@@ -162,7 +162,7 @@ def cell_of_instant(instant: datetime) -> int:
     seconds = instant.timestamp()
     if not _FIRST_SECOND <= seconds < _END_SECOND:
         reason = f"must be within the years {FIRST_YEAR} to {LAST_YEAR}"
-        raise ApiError("invalid-body", errors=[("/starts_at", reason)])
+        raise body_error("/starts_at", reason)
     cell, rest = divmod(seconds, CELL_SECONDS)
     if rest:
         raise ApiError("off-grid", errors=[("/starts_at", "is not on a slot boundary")])

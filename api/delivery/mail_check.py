@@ -8,7 +8,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -48,7 +48,7 @@ async def send(context: RequestContext, body: MailTestBody) -> web.Response:
     """
     state, _user = await require_admin(context)
     if not is_address(body.address):
-        raise ApiError("invalid-body", errors=[("/address", "is not an email address")])
+        raise body_error("/address", "is not an email address")
     outbox = context.services.outbox
     transport = outbox.transport("mail") if outbox else None
     if not isinstance(transport, MailTransport):

@@ -6,7 +6,7 @@ from msgspec import UNSET, Meta, UnsetType, field
 
 from deskraft.api.auth.scopes import is_staff_list_only
 from deskraft.api.auth.tokens import Identity
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.api.imports.people.person import StaffOptions
 from deskraft.api.imports.reader.decoding import is_encoding
@@ -199,16 +199,14 @@ def source_of(body: ImportBody | BalancesBody | ClosuresBody) -> bytes | str:
     """Return the body's `file` or `csv` content. Raises `ApiError` unless exactly one is set."""
     sources = [source for source in (body.file, body.csv) if isinstance(source, bytes | str)]
     if len(sources) != 1:
-        raise ApiError("invalid-body", errors=[("/csv", "give exactly one of `csv` and `file`")])
+        raise body_error("/csv", "give exactly one of `csv` and `file`")
     return sources[0]
 
 
 def options_of(body: ImportBody | BalancesBody | ImportJobBody | ClosuresBody) -> Options:
     """Return the table-reading options from the request body. Raises `ApiError` for an unknown encoding."""
     if body.encoding and not is_encoding(body.encoding):
-        raise ApiError(
-            "invalid-body", errors=[("/encoding", "is not a known encoding, such as windows-1251")]
-        )
+        raise body_error("/encoding", "is not a known encoding, such as windows-1251")
     sync = isinstance(body, ImportBody | ImportJobBody) and body.sync
     return Options(body.columns, body.date_order, body.encoding, body.sheet, body.answers, must_be_whole=sync)
 
@@ -222,11 +220,9 @@ def staff_options_of(body: ImportBody | ImportJobBody, identity: Identity, state
     options = {"sync": body.sync, "adopt": body.adopt, "update": not body.update, "hold": body.hold}
     used = [name for name, is_set in options.items() if is_set]
     if used and body.what != "people":
-        raise ApiError("invalid-body", errors=[(f"/{used[0]}", "applies only to people")])
+        raise body_error(f"/{used[0]}", "applies only to people")
     if not body.update and (body.sync or body.adopt):
-        raise ApiError(
-            "invalid-body", errors=[("/update", f"cannot be false with `{used[0]}`, which blocks accounts")]
-        )
+        raise body_error("/update", f"cannot be false with `{used[0]}`, which blocks accounts")
     token = state.accounts.tokens.get(identity.session_id)
     return StaffOptions(
         create_groups=body.create_groups,

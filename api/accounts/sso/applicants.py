@@ -2,7 +2,7 @@
 
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.statemachine.accounts import addresses
 from deskraft.statemachine.accounts.sso.model import Applicant, Claims
 from deskraft.statemachine.accounts.sso.rules import claimed_account, proves_address
@@ -81,7 +81,7 @@ def chosen_account(
     if login is None:
         if account is None or not is_proved:
             reason = "is needed unless this applicant waits, and an account is preselected"
-            raise ApiError("invalid-body", errors=[("/login", reason)])
+            raise body_error("/login", reason)
         return account.login, True
     if existing is None and account is not None:
         detail = (

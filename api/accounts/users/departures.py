@@ -8,7 +8,7 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import error_of, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response
@@ -64,7 +64,7 @@ async def _repeats_listed_day(context: RequestContext, command: SetLastDay, body
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:
     if outcome.code == "past":
-        return ApiError("invalid-body", errors=[("/last_day", "must be today or a later date")])
+        return body_error("/last_day", "must be today or a later date")
     return error_of(context, outcome)
 
 
@@ -74,5 +74,5 @@ def _ordinal(text: str | None) -> int:
     day = parse_date(text)
     if day is None:
         reason = f"must be a date such as 2026-12-31, from {FIRST_YEAR} to {LAST_YEAR}"
-        raise ApiError("invalid-body", errors=[("/last_day", reason)])
+        raise body_error("/last_day", reason)
     return day.toordinal()

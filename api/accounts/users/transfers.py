@@ -9,7 +9,7 @@ from deskraft.api.accounts.users.holdings import holdings_view
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -69,7 +69,7 @@ async def transfer(context: RequestContext, body: HoldingsBody) -> web.Response:
     if receiver is None:
         raise ApiError("user-not-found")
     if receiver.id == user_id:
-        raise ApiError("invalid-body", errors=[("/to", "must be another account")])
+        raise body_error("/to", "must be another account")
     if (violation := rules.check_people(state, user_id, receiver.id)) is not None:
         raise ApiError(violation)
     replica = context.services.replica

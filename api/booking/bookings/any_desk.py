@@ -17,7 +17,7 @@ from deskraft.api.booking.bookings.history import recent_bookings
 from deskraft.api.booking.bookings.schemas import AnyDeskBody, ForWhomBody
 from deskraft.api.booking.ranking import Drawbacks, Ranking
 from deskraft.api.booking.seat_order import RankedSeat, SeatOrders
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.api.spaces.spaces.availability import Wanted
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
 from deskraft.api.spaces.spaces.zones import zone_spellings
@@ -44,11 +44,11 @@ DETAILS = frozendict(
 def check_seat_or_any(body: ForWhomBody, seat: str | None, filters: AnyDeskBody | None, field: str) -> None:
     """Raise `ApiError` unless the body has either a seat, in `field`, or `any`."""
     if seat is None and filters is None:
-        raise ApiError("invalid-body", errors=[(f"/{field}", f"either `{field}` or `any` is required")])
+        raise body_error(f"/{field}", f"either `{field}` or `any` is required")
     if seat is not None and filters is not None:
-        raise ApiError("invalid-body", errors=[("/any", f"cannot be combined with `{field}`")])
+        raise body_error("/any", f"cannot be combined with `{field}`")
     if filters is not None and body.attendees:
-        raise ApiError("invalid-body", errors=[("/attendees", "need a room, but `any` books a desk")])
+        raise body_error("/attendees", "need a room, but `any` books a desk")
 
 
 async def book_any_desk(
@@ -150,6 +150,6 @@ def _wanted(state: State, space_id: str, filters: AnyDeskBody) -> Wanted:
     try:
         conditions = conditions_of(state.spaces.rules.get(space_id), filters.fields)
     except NoSuchConditionError as error:
-        raise ApiError("invalid-body", errors=[("/any/fields", str(error))]) from None
+        raise body_error("/any/fields", str(error)) from None
     zone = zone_spellings(state, space_id).of(filters.zone) or filters.zone if filters.zone else ""
     return Wanted(zone, filters.attributes, conditions)

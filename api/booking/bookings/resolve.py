@@ -21,7 +21,7 @@ from deskraft.api.core.local_time import (
     parse_date,
     zone_of,
 )
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, Name, SlotCount
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.booking.bookings.model import BookSeat
@@ -83,10 +83,10 @@ def parse_end(text: str, start: time) -> int:
     """Parse `end_time` into minutes after midnight, up to 24:00. Raises `ApiError`."""
     minutes = parse_clock(text.removesuffix(":00") if text.count(":") == 2 else text)
     if minutes is None:
-        raise ApiError("invalid-body", errors=[("/end_time", "must be a local time such as 14:00 or 24:00")])
+        raise body_error("/end_time", "must be a local time such as 14:00 or 24:00")
     if minutes <= start.hour * 60 + start.minute:
         reason = "must be after `time`: midnight is 24:00, and a booking beyond it needs `slots`"
-        raise ApiError("invalid-body", errors=[("/end_time", reason)])
+        raise body_error("/end_time", reason)
     return minutes
 
 
@@ -135,18 +135,13 @@ def parse_start(starts_at: datetime | None, day: str | None, at: str | None, poi
     """
     if starts_at is not None:
         if day is not None or at is not None:
-            raise ApiError(
-                "invalid-body", errors=[(f"{pointer}/starts_at", "cannot be combined with `date` and `time`")]
-            )
+            raise body_error(f"{pointer}/starts_at", "cannot be combined with `date` and `time`")
         try:
             return StartTime(cell_of_instant(starts_at), pointer)
         except ApiError as refusal:
             raise _with_error_pointer(refusal, pointer) from None
     if day is None or at is None:
-        raise ApiError(
-            "invalid-body",
-            errors=[(f"{pointer}/starts_at", "either `starts_at`, or `date` and `time`, is required")],
-        )
+        raise body_error(f"{pointer}/starts_at", "either `starts_at`, or `date` and `time`, is required")
     return StartTime(parse_local_time(day, at, pointer), pointer)
 
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.rights import acts_for_in
 from deskraft.api.booking.passes.amounts import month_after
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.users.model import User
@@ -79,7 +79,7 @@ def check_renewal_kept(state: State, key: AccountKey, renews_on: date, now_ms: i
             f"cannot move the running plan's renewal from {date.fromordinal(plan.renews_on)}: "
             "omit it, or stop that plan first"
         )
-        raise ApiError("invalid-body", errors=[("/renews_on", message)])
+        raise body_error("/renews_on", message)
 
 
 def plan_warnings(state: State, command: PassCommand, line: LedgerLine) -> Iterator[PolicyWarningView]:

@@ -13,7 +13,7 @@ from deskraft.api.booking.bookings.resolve import LocalDate, booking_command
 from deskraft.api.booking.moves import slots_of
 from deskraft.api.booking.series import recurrence
 from deskraft.api.core.local_time import cell_of_instant, grid_for, parse_date, week_of, zone_of
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.bookings.history import placing_step
@@ -62,15 +62,10 @@ class Move(NamedTuple):
     slots: int | None
 
 
-def invalid(pointer: str, reason: str) -> ApiError:
-    """Return the error for one invalid field of the body."""
-    return ApiError("invalid-body", errors=[(pointer, reason)])
-
-
 def required_date(text: str, pointer: str) -> date:
     """Parse a local date. Raises `ApiError`."""
     if (day := parse_date(text)) is None:
-        raise invalid(pointer, "must be a date such as 2026-12-01")
+        raise body_error(pointer, "must be a date such as 2026-12-01")
     return day
 
 
@@ -87,12 +82,12 @@ def _with_exceptions(targets: Sequence[Target], exceptions: Exceptions) -> list[
     for index, exception in enumerate(exceptions):
         pointer = f"/exceptions/{index}/date"
         if (number := numbers.pop(required_date(exception.date, pointer), None)) is None:
-            raise invalid(pointer, "is not one of the dates, or is listed twice")
+            raise body_error(pointer, "is not one of the dates, or is listed twice")
         day, seat_id, cell = targets[number]
         cell = cell if exception.starts_at is None else cell_of_instant(exception.starts_at)
         changed[number] = None if exception.skip else Target(day, exception.seat_id or seat_id, cell)
     if not any(changed):
-        raise invalid("/exceptions", "skips every date")
+        raise body_error("/exceptions", "skips every date")
     return changed
 
 
@@ -179,7 +174,7 @@ def _day_of(series: Series, plan: SeriesPlan, booking: Booking) -> date:
 
 def _require_room(state: State, series: Series, now_ms: int, count: int, pointer: str) -> None:
     if count > room_for_dates(state, series, now_ms):
-        raise invalid(pointer, f"would give the series more than {MAX_SERIES_BOOKINGS} coming dates")
+        raise body_error(pointer, f"would give the series more than {MAX_SERIES_BOOKINGS} coming dates")
 
 
 def extension(
@@ -198,7 +193,7 @@ def extension(
     taken = taken_days(state, series)
     cells = [cell for cell in found.cells if local_start(space, cell)[0] not in taken]
     if not cells:
-        raise invalid("/until", f"adds no dates; the last date is {max(taken)}")
+        raise body_error("/until", f"adds no dates; the last date is {max(taken)}")
     _require_room(state, series, now_ms, len(cells), "/until")
     slots = slots_of(usual.end_cell - usual.start_cell, space)
     items, days = new_dates(context, space, usual.seat_id, slots, cells, exceptions, taken)
@@ -214,7 +209,7 @@ def restoration(context: RequestContext, state: State, series: Series, booking_i
     if booking is None:
         raise ApiError("booking-completed")
     if booking.status in LIVE:
-        raise invalid("/booking_id", "is not cancelled")
+        raise body_error("/booking_id", "is not cancelled")
     _require_room(state, series, context.services.replica.now_ms(), 1, "/booking_id")
     plan, space = plan_of(state, series), state.spaces.by_id[booking.space_id]
     slots = slots_of(booking.end_cell - booking.start_cell, space)
@@ -299,4 +294,4 @@ def require_few_attendees(attendees: int, days: int) -> None:
     """Raise `ApiError` if one command would send too many invitations."""
     if attendees * days > MAX_INVITED_AT_ONCE:
         reason = f"must have at most {MAX_INVITED_AT_ONCE // days} attendees in a series of {days} days"
-        raise ApiError("invalid-body", errors=[("/attendees", reason)])
+        raise body_error("/attendees", reason)

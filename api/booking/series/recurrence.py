@@ -19,7 +19,7 @@ from typing import NamedTuple
 from dateutil.rrule import DAILY, MONTHLY, WEEKLY, weekday
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, cell_of_local, zone_of
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -268,4 +268,4 @@ def _number(text: str, name: str, most: int) -> int:
 
 
 def _bad(detail: str, pointer: str = "/rrule") -> ApiError:
-    return ApiError("invalid-body", errors=[(pointer, detail)])
+    return body_error(pointer, detail)

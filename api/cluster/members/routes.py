@@ -19,7 +19,7 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import AddMemberBody, ReplaceBody, TransferBody
 from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
-from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.problems import ApiError, body_error, parameter_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.endpoint import Parameter
 from deskraft.api.core.routing.routes import Routes
@@ -107,7 +107,7 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     try:
         address = member_address(body.id, body.raft, body.api)
     except ConfigValueError as error:
-        raise ApiError("invalid-body", errors=[("/" + error.key, error.text)]) from None
+        raise body_error("/" + error.key, error.text) from None
     return await _change(context, user, body, Change("add", body.id, address.raft, address.api))
 
 

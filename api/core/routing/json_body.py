@@ -15,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body
 
 MAX_ERRORS_SHOWN = 20  # Validation errors listed for one request body. Further errors are omitted.
@@ -103,7 +103,7 @@ def _parse_strictly(data: bytes) -> Any:
         return (_STRICT if may_hide else _UNIQUE).decode(text)
     except _MemberError as error:
         pointer = _pointer_step(error.key)
-        raise ApiError("invalid-body", errors=[(pointer, error.detail)]) from None
+        raise body_error(pointer, error.detail) from None
     except UnicodeDecodeError as error:
         raise ApiError("broken-json", f"Not UTF-8 at byte {error.start}.") from None
     except json.JSONDecodeError as error:
@@ -121,7 +121,7 @@ def _api_error(data: bytes, kind: type[Body]) -> ApiError:
     except ApiError as refusal:
         return refusal
     if not isinstance(parsed, dict):
-        return ApiError("invalid-body", errors=[("", "must be an object")])
+        return body_error("", "must be an object")
     errors: list[tuple[str, str]] = []
     fields = _fields(kind)
     for name in parsed:

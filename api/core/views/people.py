@@ -5,7 +5,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS
 from deskraft.statemachine.state import State
@@ -42,7 +42,7 @@ def display_name_of(text: str | None) -> str:
     name = tidy_name(text or "")
     if len(name) > MAX_DISPLAY_NAME_CHARS:
         reason = f"must have at most {MAX_DISPLAY_NAME_CHARS} characters"
-        raise ApiError("invalid-body", errors=[("/display_name", reason)])
+        raise body_error("/display_name", reason)
     return name
 
 

@@ -21,7 +21,7 @@ from deskraft.api.auth.feed_secrets import hash_of
 from deskraft.api.auth.handlers import submit, submit_no_content
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import content_response, json_response
@@ -68,7 +68,7 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
     Only the space's staff may set `names`. Its use is audited, and names appear only while the feed's owner is staff.
     """
     if body.space_id is None and (body.seat_id is not None or body.names):
-        raise ApiError("invalid-body", errors=[("/space_id", "is missing")])
+        raise body_error("/space_id", "is missing")
     if body.space_id is not None and body.seat_id is not None:
         state, user = await context.read_user()
         if is_hidden(state, user.id, body.space_id, body.seat_id):

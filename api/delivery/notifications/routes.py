@@ -12,7 +12,7 @@ from aiohttp import web
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -72,16 +72,16 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
     differ only in case, dots or a `+` suffix count as the same mailbox.
     """
     if body.address is not None and not is_address(body.address):
-        raise ApiError("invalid-body", errors=[("/address", "is not a valid email address")])
+        raise body_error("/address", "is not a valid email address")
     requested_kinds = ALL_KINDS if body.kinds is None else tuple(body.kinds)
     if len(set(requested_kinds)) != len(requested_kinds):
-        raise ApiError("invalid-body", errors=[("/kinds", "contains duplicates")])
+        raise body_error("/kinds", "contains duplicates")
     address, network = body.address or "", context.services.throttle.name_of_client(context.client.address)
     month = month_at(context.services.replica.now_ms()) if body.monthly_report else 0
     kinds = tuple(kind for kind in ALL_KINDS if kind in requested_kinds)
     more = tuple(kind for kind in MORE_KINDS if kind in requested_kinds)
     if body.delete_address and address:
-        raise ApiError("invalid-body", errors=[("/delete_address", "needs a null address")])
+        raise body_error("/delete_address", "needs a null address")
     # Under earlier rules, a null address always deletes the stored address.
     forget = body.delete_address and context.services.replica.state.version >= gates.ADDRESS_KEPT
     command = SetNotifications(

@@ -14,7 +14,7 @@ from deskraft.api.auth.handlers import path_id, require_admin, submit, submit_no
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.secret_visibility import webhook_url
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.problems import ApiError, body_error, parameter_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.routing.paging import page_response
@@ -174,7 +174,7 @@ def _place(event_id: str, at: int) -> EventPosition:
     place = place_from(event_id)
     # The schema's pattern is not enough, because `$` also matches before a trailing newline.
     if place is None:
-        raise ApiError("invalid-body", errors=[(f"/ids/{at}", "is not the id of an event")])
+        raise body_error(f"/ids/{at}", "is not the id of an event")
     return place
 
 

@@ -4,7 +4,7 @@ import asyncio
 
 from aiohttp import ThreadedResolver
 
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_entry, target_of
 from deskraft.node.delivery.transports.webhook import WebhookPoster
@@ -29,6 +29,6 @@ class WebhookTools:
             async with asyncio.timeout(LOOK_UP_SECONDS):
                 await refuse_entry(target_of(url), self.allowed, ThreadedResolver())
         except BadUrlError as error:
-            raise ApiError("invalid-body", errors=[("/url", str(error))]) from None
+            raise body_error("/url", str(error)) from None
         except TimeoutError:
             return

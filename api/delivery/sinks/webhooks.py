@@ -18,7 +18,7 @@ from deskraft.api.auth.key_upkeep import store_webhook_key, stored_url
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.secret_visibility import webhook_url
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -139,7 +139,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
     command: Command
     if body.state is not UNSET:
         if body != WebhookChangeBody(state=body.state):
-            raise ApiError("invalid-body", errors=[("/state", "cannot be combined with other fields")])
+            raise body_error("/state", "cannot be combined with other fields")
         command = SetSink(sink.id, body.state)
     else:
         # A client may send back the masked URL from an earlier response; treat that as unchanged.
@@ -281,7 +281,7 @@ def _check_security(types: tuple[str, ...], *, is_narrowed: bool) -> None:
         is_narrowed or types != (SECURITY_TYPE,)
     ):
         reason = f"{SECURITY_TYPE} needs a webhook of its own, without other types, spaces or a chat"
-        raise ApiError("invalid-body", errors=[("/types", reason)])
+        raise body_error("/types", reason)
 
 
 def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:

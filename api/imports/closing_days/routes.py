@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date
-from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.problems import ApiError, body_error, parameter_error
 from deskraft.api.core.routing.endpoint import Parameter, choice, string_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
@@ -74,14 +74,14 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     """
     await require_admin(context)
     if (body.csv is None and body.file is None) == (body.country is None):
-        raise ApiError("invalid-body", errors=[("/csv", "give exactly one of `csv`, `file` and `country`")])
+        raise body_error("/csv", "give exactly one of `csv`, `file` and `country`")
     if body.country is None:
         return await _close_by_table(context, body)
     if body.year is None:
-        raise ApiError("invalid-body", errors=[("/year", "is missing")])
+        raise body_error("/year", "is missing")
     days = await holidays_of(body.country, body.region, body.year, body.language)
     if days is None:
-        raise ApiError("invalid-body", errors=[("/country", _UNKNOWN)])
+        raise body_error("/country", _UNKNOWN)
     now_cell = context.services.replica.now_ms() // CELL_MS
     can_store_year = context.services.replica.state.version >= SINCE["SpaceRules.holiday_year"]
     year = body.year if can_store_year else 0

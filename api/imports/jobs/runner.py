@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import batched, count
 
-from deskraft.api.core.problems import KINDS, ApiError
+from deskraft.api.core.problems import KINDS, ApiError, body_error
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.imports.jobs import parsing, worker
 from deskraft.api.imports.people.person import StaffOptions
@@ -123,13 +123,9 @@ class Job:
         if self._status != "receiving" or offset + len(data) <= self._done:
             return
         if offset != self._done:
-            raise ApiError(
-                "invalid-body", errors=[("/offset", f"must be {self._done}, the bytes received so far")]
-            )
+            raise body_error("/offset", f"must be {self._done}, the bytes received so far")
         if offset + len(data) > self._total:
-            raise ApiError(
-                "invalid-body", errors=[("/data", f"exceeds the file's size of {self._total} bytes")]
-            )
+            raise body_error("/data", f"exceeds the file's size of {self._total} bytes")
         self._chunks.append(data)
         self._done += len(data)
         if self._done == self._total:

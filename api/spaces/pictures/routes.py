@@ -15,7 +15,7 @@ from deskraft.api.auth.handlers import (
     submit_resolved,
 )
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.endpoint import Parameter, string_parameter
 from deskraft.api.core.routing.routes import Routes
@@ -168,19 +168,17 @@ async def _uploaded_picture(state: State, body: PictureBody) -> Picture:
     """Return the image from the body's `content` or `parts`, without its metadata. Raises `ApiError`."""
     pointer, stored = "/parts" if body.parts else "/content", state.spaces.picture_parts
     if bool(body.content) == bool(body.parts):
-        raise ApiError("invalid-body", errors=[(pointer, "give either content or parts")])
+        raise body_error(pointer, "give either content or parts")
     if not stored.keys() >= set(body.parts):
-        raise ApiError(
-            "invalid-body", errors=[(pointer, "has an unknown or expired part; upload the file again")]
-        )
+        raise body_error(pointer, "has an unknown or expired part; upload the file again")
     try:
         data = body.content or b"".join(stored[stored_id].content for stored_id in body.parts)
         picture = await asyncio.to_thread(cleaned, data)
     except NotAPictureError as error:
-        raise ApiError("invalid-body", errors=[(pointer, str(error))]) from None
+        raise body_error(pointer, str(error)) from None
     if len(picture.content) > MAX_LARGE_PICTURE_BYTES:
         detail = f"has {len(picture.content)} bytes; the limit is {MAX_LARGE_PICTURE_BYTES}"
-        raise ApiError("invalid-body", errors=[(pointer, detail)])
+        raise body_error(pointer, detail)
     return picture
 
 

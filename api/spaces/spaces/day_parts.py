@@ -7,7 +7,7 @@ remaining slots are booked.
 from datetime import date
 
 from deskraft.api.core.local_time import open_cells, window_of
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules
 
@@ -28,7 +28,7 @@ def slots_of_part(
         part = next((day_part for day_part in parts if day_part.name == name), None)
         if part is None:
             part_names = ", ".join((WHOLE_DAY, *(day_part.name for day_part in parts)))
-            raise ApiError("invalid-body", errors=[("/part", f"must be one of the space's: {part_names}")])
+            raise body_error("/part", f"must be one of the space's: {part_names}")
         first, end = open_cells(space.timezone, Hours(part.starts_minutes, part.ends_minutes), day)
         starts = [start for start in starts if first <= start and start + space.slot_cells <= end]
     if not starts:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import UNSET
 
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import ApiError, body_error
 from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.schemas import NewSeatBody, PlainSeatBody
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
@@ -37,12 +37,12 @@ def named_seats(
         where = pointer.format(number)
         if body.id is not UNSET:
             if body.id in explicit_ids:
-                raise ApiError("invalid-body", errors=[(f"{where}/id", "is listed twice")])
+                raise body_error(f"{where}/id", "is listed twice")
             explicit_ids.add(body.id)
             continue
         label = " ".join((body.label or "").split())
         if not label:
-            raise ApiError("invalid-body", errors=[(f"{where}/id", "either `id` or `label` is required")])
+            raise body_error(f"{where}/id", "either `id` or `label` is required")
         if name_key(label) in names:
             raise ApiError("seat-exists", f"There would be two seats called {label}.")
         names.add(name_key(label))

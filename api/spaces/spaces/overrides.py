@@ -3,7 +3,7 @@
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.api.spaces.spaces.schemas import OverrideBody, SpaceChangeBody
 from deskraft.statemachine.spaces.spaces.model import GroupPolicy, Policy, SpaceRules
 from deskraft.statemachine.spaces.spaces.overrides import (
@@ -96,7 +96,7 @@ def override_after(
     """
     if body.one_seat_everywhere is True:
         detail = "can only be set for the whole space"
-        raise ApiError("invalid-body", errors=[(f"{pointer}/one_seat_everywhere", detail)])
+        raise body_error(f"{pointer}/one_seat_everywhere", detail)
     changes = _changes(body)
     fields = (set_fields(stored) if stored else {}) | changes
     own_fields = {name: value for name, value in fields.items() if value is not None}

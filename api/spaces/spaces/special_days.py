@@ -11,7 +11,7 @@ from operator import attrgetter
 
 from msgspec.structs import replace
 
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.api.core.views.serializers import special_days_view
 from deskraft.api.spaces.spaces.patch import days_named, hours_named
 from deskraft.api.spaces.spaces.schemas import DaysBody
@@ -147,7 +147,7 @@ def changed(rules: SpaceRules, changes: Changes) -> SpaceRules:
         detail = (
             f"at most {MAX_SPECIAL_DAYS} date ranges can have special hours: restore the usual hours of some"
         )
-        raise ApiError("invalid-body", errors=[("/first", detail)])
+        raise body_error("/first", detail)
     return replace(rules, special_days=tuple(special))
 
 

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from deskraft.api.core.problems import ApiError
+from deskraft.api.core.problems import body_error
 from deskraft.api.core.views.seat_holders import with_pending_changes
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.assignments.model import Assignment
@@ -56,7 +56,7 @@ def with_known_zones(state: State, rules: SpaceRules) -> SpaceRules:
             detail = (
                 f"lists the zone {name} twice, in different spellings" if name else "has a blank zone name"
             )
-            raise ApiError("invalid-body", errors=[("/zone_rules", detail)])
+            raise body_error("/zone_rules", detail)
         zones[name] = replace(zone, zone=name)
     return replace(rules, zones=tuple(zones[name] for name in sorted(zones)))
 
@@ -117,7 +117,7 @@ def plan_zones(
         detail = (
             f"would get rules, but at most {MAX_ZONES} zones can have any: remove the rules of another zone"
         )
-        raise ApiError("invalid-body", errors=[("/zone", detail)])
+        raise body_error("/zone", detail)
     return ZonePlan(ZoneRenaming(tuple(inherited), tuple(emptied)) if inherited or emptied else None, moves)
 
 
