@@ -9,6 +9,7 @@ from deskraft.wire.bookings import (
     BookingView,
     LackingUnit,
     Left,
+    LimitDetails,
     NextStart,
     PersonView,
     RenewsOn,
@@ -26,18 +27,12 @@ class FieldErrorView(Struct, frozen=True):
     detail: str
 
 
-class PlacedView(Struct, frozen=True):
+class PlacedView(LimitDetails, frozen=True):
     """The result for one item of a refused request: `ok`, or an error code with free alternatives."""
 
     code: str
     alternatives: list[AlternativeView]
     limit: Annotated[int | None, Meta(description="The policy limit that rejects this item.")] = None
-    left: Left = None
-    until: Until = None
-    next_start: NextStart = None
-    unit: LackingUnit = None
-    renews_on: RenewsOn = None
-    shortage: ShortageView | None = None
 
 
 class EndedAssignmentView(Struct, frozen=True):

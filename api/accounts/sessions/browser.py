@@ -26,7 +26,7 @@ from urllib.parse import urlsplit
 
 from aiohttp import web
 
-from deskraft.api.accounts.sessions.routes import open_session
+from deskraft.api.accounts.sessions.routes import LOGIN_PROBLEMS, open_session
 from deskraft.api.accounts.sessions.schemas import SignInBody
 from deskraft.api.auth.login_throttle import DEVICE_MS
 from deskraft.api.auth.request_context import RequestContext
@@ -56,16 +56,7 @@ ROUTES = Routes()
     {200: PageTokenView},
     access="page",
     body=SignInBody,
-    problems=(
-        "foreign-page",
-        "wrong-credentials",
-        "too-many-attempts",
-        "user-blocked",
-        "factor-needed",
-        "passwords-off",
-        "sso-not-allowed",
-        "one-time-password-ended",
-    ),
+    problems=("foreign-page", *LOGIN_PROBLEMS),
     example={"login": "grace", "password": "a long pass phrase"},
 )
 async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:

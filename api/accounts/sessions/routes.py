@@ -47,6 +47,15 @@ audit = logging.getLogger("deskraft.audit")
 
 # Tries per log-in: a concurrent log-in may rehash the password between verification and commit.
 MAX_LOGIN_ATTEMPTS = 3
+LOGIN_PROBLEMS = (
+    "wrong-credentials",
+    "too-many-attempts",
+    "user-blocked",
+    "factor-needed",
+    "passwords-off",
+    "sso-not-allowed",
+    "one-time-password-ended",
+)
 
 
 ROUTES = Routes()
@@ -154,15 +163,7 @@ def names_here(context: RequestContext, state: State, user_id: str = "", address
     {200: TokensView},
     access="public",
     body=LoginBody,
-    problems=(
-        "wrong-credentials",
-        "too-many-attempts",
-        "user-blocked",
-        "factor-needed",
-        "passwords-off",
-        "sso-not-allowed",
-        "one-time-password-ended",
-    ),
+    problems=LOGIN_PROBLEMS,
     example={"login": "grace", "password": "a long pass phrase"},
 )
 async def log_in(context: RequestContext, body: LoginBody) -> web.Response:

@@ -55,7 +55,7 @@ def preview_response(
                 booking_id,
                 result.code,
                 views_of(places, state),
-                *limit_fields(result),
+                **limit_fields(result),
             )
         )
     attendees = [_attendee_view(state, invitee) for invitee in invitees]

@@ -46,6 +46,7 @@ CHANGE_PROBLEMS = (
     "change-refused",
 )
 
+_COMMON_PROBLEMS = ("change-pending", "change-refused", "forbidden")
 # The longest `moves_to` of a removal. With the other fields, it must fit into the detail of an audit record.
 MAX_MOVES_TO_CHARACTERS = 440
 
@@ -86,14 +87,7 @@ MOVES_TO = Parameter(
     "Add a node",
     {201: ChangeView, 200: ChangeView},
     body=AddMemberBody,
-    problems=(
-        "member-exists",
-        "address-taken",
-        "too-many-members",
-        "change-pending",
-        "change-refused",
-        "forbidden",
-    ),
+    problems=("member-exists", "address-taken", "too-many-members", *_COMMON_PROBLEMS),
     step_up="node",
     example={"id": "n4", "raft": "10.0.0.4:7001", "api": "10.0.0.4:8001"},
 )
@@ -116,14 +110,7 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     "Promote a learner to a voter",
     {200: ChangeView},
     body=EmptyBody,
-    problems=(
-        "unknown-member",
-        "not-caught-up",
-        "too-many-voters",
-        "change-pending",
-        "change-refused",
-        "forbidden",
-    ),
+    problems=("unknown-member", "not-caught-up", "too-many-voters", *_COMMON_PROBLEMS),
     step_up="node",
 )
 async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
@@ -136,7 +123,7 @@ async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     "Remove a node",
     {200: ChangeView},
     query=(MOVES_TO,),
-    problems=("unknown-member", "would-lose-quorum", "change-pending", "change-refused", "forbidden"),
+    problems=("unknown-member", "would-lose-quorum", *_COMMON_PROBLEMS),
     step_up="node",
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
@@ -150,14 +137,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     {200: ChangeView},
     body=ReplaceBody,
     body_optional=True,
-    problems=(
-        "unknown-member",
-        "would-lose-quorum",
-        "member-alive",
-        "change-pending",
-        "change-refused",
-        "forbidden",
-    ),
+    problems=("unknown-member", "would-lose-quorum", "member-alive", *_COMMON_PROBLEMS),
     step_up="node",
     example={"incarnation": "0123456789abcdef0123456789abcdef"},
 )
@@ -177,15 +157,7 @@ async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
     {200: LeaderView},
     body=TransferBody,
     body_optional=True,
-    problems=(
-        "unknown-member",
-        "not-caught-up",
-        "not-a-voter",
-        "wrong-clock",
-        "change-pending",
-        "change-refused",
-        "forbidden",
-    ),
+    problems=("unknown-member", "not-caught-up", "not-a-voter", "wrong-clock", *_COMMON_PROBLEMS),
     example={"to": "n2"},
 )
 async def transfer(context: RequestContext, body: TransferBody) -> web.Response:

@@ -243,17 +243,15 @@ def refusal_view(violation: decision.Violation, zone: ZoneInfo) -> SlotRefusalVi
     code, limit = violation
     if limit is None:
         return SlotRefusalView(code)
-    until = instant_of_ms(limit.until_ms, zone) if limit.until_ms else None
-    next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
     return SlotRefusalView(
         code,
         limit.value or None,
-        limit.left,
-        until,
-        next_start,
-        limit.unit or None,
-        optional_date(limit.renews_on),
-        shortage_view(limit.shortage),
+        left=limit.left,
+        until=instant_of_ms(limit.until_ms, zone) if limit.until_ms else None,
+        next_start=instant_of_cell(limit.next_cell, zone) if limit.next_cell else None,
+        unit=limit.unit or None,
+        renews_on=optional_date(limit.renews_on),
+        shortage=shortage_view(limit.shortage),
     )
 
 
