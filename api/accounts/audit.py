@@ -65,9 +65,7 @@ async def export_audit(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     records = state.audit.after(context.query.get("after", 0), EXPORTED_RECORDS)
     text = encode_lines([_record_view(record, state) for record in records])
-    response = content_response(text, NDJSON, context.index)
-    response.headers["Cache-Control"] = "no-store"
-    return response
+    return content_response(text, NDJSON, context.index, cache="no-store")
 
 
 def _record_view(record: AuditRecord, state: State) -> AuditRecordView:

@@ -181,7 +181,7 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
         else None
     )
     existing = state.sso.providers.get(provider_id)
-    if body.is_new and existing is not None and not await _is_retry(context, body):
+    if body.is_new and existing is not None and await context.stored_outcome(body) is None:
         raise ApiError("provider-id-taken")
     if body.client_secret is None and existing is not None:
         secret = existing.secret
@@ -201,11 +201,6 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
     return json_response(
         SavedProviderView(**asdict(_view(context, provider)), warning=warning), outcome.index
     )
-
-
-async def _is_retry(context: RequestContext, body: Body) -> bool:
-    key = context.idempotency_key()
-    return key is not None and await context.stored_outcome(key, body) is not None
 
 
 async def _check_issuer(context: RequestContext, issuer: str, *, is_new: bool) -> str | None:

@@ -104,6 +104,6 @@ def plain_page(
         "</main></body></html>\n",
     )
     index = context.index or context.services.replica.applied_index
-    response = content_response("".join(parts).encode(), "text/html; charset=utf-8", index, extra=_HEADERS)
-    response.headers["Cache-Control"] = "no-store"
-    return response
+    return content_response(
+        "".join(parts).encode(), "text/html; charset=utf-8", index, extra=_HEADERS, cache="no-store"
+    )

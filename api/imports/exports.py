@@ -30,7 +30,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
-from deskraft.wire.spaces import Clock
+from deskraft.wire.typed import format_clock
 
 MAX_EXPORTED = 20_000  # Rows per export. A workbook of this many takes over a second.
 SCANNED_A_TURN = 2_000  # The number of users scanned before yielding to the event loop.
@@ -180,13 +180,13 @@ def _days(state: State, space: Space) -> Iterator[Cells]:
     for special in () if rules is None else rules.special_days:
         dates = [date.fromordinal(day).isoformat() for day in (special.first_day, special.last_day)]
         hours = special.hours
-        clocks = (None, None) if hours.closed else (_clock(hours.opens_minutes), _clock(hours.closes_minutes))
+        clocks = (
+            (None, None)
+            if hours.closed
+            else (format_clock(hours.opens_minutes), format_clock(hours.closes_minutes))
+        )
         kind = "holiday" if special.is_holiday else "closure" if hours.closed else "hours"
         yield space.id, *dates, *clocks, special.reason, kind
-
-
-def _clock(minutes: int) -> Clock:
-    return f"{minutes // 60:02}:{minutes % 60:02}"
 
 
 def _yes(true: bool) -> str:

@@ -24,6 +24,7 @@ import msgspec
 from msgspec import Struct
 
 from deskraft.api.auth.tokens import MemberTokens
+from deskraft.api.core.transport.cors import schemes_of
 from deskraft.name_resolution import Resolver
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.config.cluster_file import Config, ConfigError, NodeAddress, joining_config, member_address
@@ -123,7 +124,7 @@ async def _registered(config: Config, node_id: str, data_dir: Path) -> JoinFile 
     for membership in sorted(memberships, key=lambda membership: -membership.index):
         member = membership.configuration.by_id.get(node_id)
         if member is not None and membership.configuration.has_cluster_id:
-            servers = tuple(f"{scheme}://{api}" for api in apis for scheme in _schemes(config))
+            servers = tuple(f"{scheme}://{api}" for api in apis for scheme in schemes_of(config))
             return JoinFile(
                 member_address(node_id, member.raft, member.api),
                 servers,
@@ -187,7 +188,7 @@ async def running(config: Config, addresses: Iterable[str]) -> dict[str, Cluster
 
     There are no retries. Raises JoinError.
     """
-    urls = {f"{scheme}://{api}": api for api in addresses for scheme in _schemes(config)}
+    urls = {f"{scheme}://{api}": api for api in addresses for scheme in schemes_of(config)}
     async with _peer_session(config.secret_file, config) as session:
         responses = await asyncio.gather(*(_request(session, url) for url in urls))
     status = zip(urls.values(), responses, strict=True)
@@ -196,16 +197,6 @@ async def running(config: Config, addresses: Iterable[str]) -> dict[str, Cluster
         for api, response in status
         if isinstance(response, ClusterStatus) and response.cluster == config.cluster
     }
-
-
-def _schemes(config: Config) -> tuple[str, ...]:
-    """Return the URL schemes for querying other members.
-
-    Plain HTTP is included only if the configuration allows it, because the request carries the secret member token.
-    """
-    if config.tls is None:
-        return ("http",)
-    return ("https",) if config.tls.mode == "require" else ("https", "http")
 
 
 def _known(data_dir: Path) -> _Known | None:

@@ -10,6 +10,7 @@ from urllib.parse import urlencode
 import segno
 from aiohttp import web
 
+from deskraft.api.auth.handlers import listed_space_in_path
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import MAX_NAME_CHARACTERS
@@ -17,7 +18,6 @@ from deskraft.api.core.routing.endpoint import string_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.hidden_zones import is_hidden
-from deskraft.api.core.views.serializers import is_retired
 from deskraft.wire.door import QrCodeView
 
 MAX_REMEMBERED_CODES = 1_024  # Size of the QR code cache. Evicted codes are generated again when needed.
@@ -72,10 +72,8 @@ async def get_code(context: RequestContext, _: None) -> web.Response:
     starts with `public_url`, or with the request's origin if that is not set.
     """
     state = await context.read_state()
-    space = state.spaces.by_id.get(context.request.match_info["space_id"])
+    space = listed_space_in_path(context, state)
     seat_id = context.query.get("seat_id")
-    if space is None or is_retired(state, space.id):
-        raise ApiError("not-found", "There is no such space.")
     if seat_id is not None and (
         is_hidden(state, context.reader_id(state), space.id, seat_id)
         or all(seat.id != seat_id for seat in space.seats)

@@ -57,10 +57,12 @@ class Assertion:
         self.given = given
         try:
             credential = msgspec.convert(given, _Credential)
-            self.credential_id = _bytes(credential.id)
-            self.user_id = _bytes(credential.response.user_handle or "").decode()
-            client_data = msgspec.json.decode(_bytes(credential.response.client_data), type=_ClientData)
-            self.challenge = _bytes(client_data.challenge).decode()
+            self.credential_id = base64.urlsafe_b64decode(credential.id)
+            self.user_id = base64.urlsafe_b64decode(credential.response.user_handle or "").decode()
+            client_data = msgspec.json.decode(
+                base64.urlsafe_b64decode(credential.response.client_data), type=_ClientData
+            )
+            self.challenge = base64.urlsafe_b64decode(client_data.challenge).decode()
         except ValueError, RecursionError:
             raise ApiError("wrong-factor", "This is not a valid passkey response.") from None
 
@@ -213,7 +215,3 @@ def _descriptors(own: UserFactors | None) -> list[Json]:
 
 def _text(data: bytes) -> str:
     return base64.urlsafe_b64encode(data, padded=False).decode()
-
-
-def _bytes(text: str) -> bytes:
-    return base64.urlsafe_b64decode(text)

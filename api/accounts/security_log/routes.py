@@ -86,9 +86,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     numbers = list(records)
     begin = bisect_right(numbers, context.query.get("after", 0))
     views = [security_view(records[number], state) for number in numbers[begin : begin + EXPORTED_RECORDS]]
-    response = content_response(encode_lines(views), NDJSON, context.index)
-    response.headers["Cache-Control"] = "no-store"
-    return response
+    return content_response(encode_lines(views), NDJSON, context.index, cache="no-store")
 
 
 @ROUTES.get(

@@ -58,8 +58,7 @@ async def _repeats_listed_day(context: RequestContext, command: SetLastDay, body
     departure = state.departures.by_user.get(command.user_id)
     if departure is None or not departure.by_list or departure.last_day != command.last_day:
         return False
-    key = context.idempotency_key()
-    return key is None or await context.stored_outcome(key, body) is None
+    return await context.stored_outcome(body) is None
 
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:

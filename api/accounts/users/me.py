@@ -8,6 +8,7 @@ the account.
 
 import asyncio
 from collections.abc import Sequence
+from datetime import UTC
 
 from aiohttp import web
 
@@ -28,7 +29,7 @@ from deskraft.api.booking.reports.open_invoices import refuse_open_invoice
 from deskraft.api.booking.series.reads import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.json_encoding import pre_encoded
-from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, optional_date, zone_of
+from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, optional_date
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.endpoint import CURSOR
@@ -78,7 +79,6 @@ MAX_EXPORTED_BOOKINGS = 2_000  # Bookings per response of a user's data export. 
 MAX_EXPORTED_RECORDS = 2_000
 EXPORT_SLICE = 200  # Bookings exported before yielding to the event loop.
 FRESH_LOGIN_MS = 5 * 60 * 1000  # How long after a single sign-on the user can skip password confirmation.
-UTC = "UTC"
 
 
 _PASSWORD_PROBLEMS = ("wrong-password", "too-many-attempts", "credentials-changed")
@@ -330,9 +330,8 @@ def _limits_view(state: State, user_id: str) -> LimitsView:
     limits = state.accounts.own_limits.get(user_id)
     if limits is None:
         return LimitsView(policies=[], barred=None)
-    zone = zone_of(UTC)
     first, last = limits.barred
-    barred = BarredView(instant_of_cell(first, zone), instant_of_cell(last, zone)) if last else None
+    barred = BarredView(instant_of_cell(first, UTC), instant_of_cell(last, UTC)) if last else None
     return LimitsView(own_policy_views(state, user_id), barred)
 
 
@@ -346,12 +345,11 @@ def _sessions(context: RequestContext, state: State, user: User) -> list[Session
 
 def _session_view(session: Session, current: str, log_in: SecurityRecord | None) -> SessionView:
     origin = log_in.origin if log_in else None
-    zone = zone_of(UTC)
     return SessionView(
         id=session.id,
-        created_at=instant_of_ms(session.created_at_ms, zone),
-        refreshed_at=instant_of_ms(session.rotated_at_ms, zone),
-        expires_at=instant_of_ms(session.expires_at_ms, zone),
+        created_at=instant_of_ms(session.created_at_ms),
+        refreshed_at=instant_of_ms(session.rotated_at_ms),
+        expires_at=instant_of_ms(session.expires_at_ms),
         current=session.id == current,
         address=origin.address if origin else "",
         device=origin.device if origin else "",

@@ -7,12 +7,12 @@ not invoiced.
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from datetime import date
 from operator import attrgetter
 
 from msgspec.structs import replace
 
 from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.views.assignments import date_text
 from deskraft.node.delivery.icalendar import label_of
 from deskraft.node.reports.booking_statistics import Span
 from deskraft.node.reports.space_past import periods_within
@@ -83,8 +83,8 @@ class FeesTally:
             space_id=desk.space_id,
             seat_id=desk.seat_id,
             label=label_of(self._state, desk.space_id, desk.seat_id),
-            date=_iso(first),
-            until=_iso(last),
+            date=date_text(first),
+            until=date_text(last),
         )
 
     def _pricings(self, span: Span) -> list[tuple[int, int, Pricing]]:
@@ -125,9 +125,9 @@ class FeesTally:
                 first, last = day_at(offsets, start), day_at(offsets, end) - 1
                 last = min(last, self._state.departures.last_day_of(row.user_id) or last)
                 if first <= last:
-                    rate = FlatRateView(space_id, self._group_view(group), _iso(first), _iso(last))
+                    rate = FlatRateView(space_id, self._group_view(group), date_text(first), date_text(last))
                     user_id = row.user_id if end > named_from else ERASED
-                    _append(self.flat_rates[user_id], rate, _iso(first - 1))
+                    _append(self.flat_rates[user_id], rate, date_text(first - 1))
                     if not row.is_presumed:
                         self.payer_ids.add(user_id)
 
@@ -155,7 +155,3 @@ def _append(rates: list[FlatRateView], rate: FlatRateView, day_before: str) -> N
             rates[position] = replace(earlier, until=rate.until)
             return
     rates.append(rate)
-
-
-def _iso(day: int) -> str:
-    return date.fromordinal(day).isoformat()

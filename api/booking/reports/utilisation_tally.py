@@ -12,6 +12,7 @@ The count periodically yields to other requests. Each seat is read atomically, b
 Past days do not change.
 """
 
+from dataclasses import dataclass
 from datetime import date, timedelta, tzinfo
 from functools import lru_cache
 from itertools import pairwise
@@ -40,14 +41,12 @@ class _Day(NamedTuple):
     hours: tuple[tuple[int, int], ...]
 
 
+@dataclass(slots=True, eq=False)
 class Count:
     """A pair of counters: minutes in which seats were taken, and minutes in which they were open."""
 
-    __slots__ = ("open_minutes", "taken_minutes")
-
-    def __init__(self, taken_minutes: int = 0, open_minutes: int = 0) -> None:
-        self.taken_minutes = taken_minutes
-        self.open_minutes = open_minutes
+    taken_minutes: int = 0
+    open_minutes: int = 0
 
     def add(self, taken: int, opened: int) -> None:
         """Add the given numbers of taken and open cells, converted to minutes."""

@@ -1,7 +1,7 @@
 """The access token scope that each endpoint requires.
 
-The first row that matches the path applies, so a new endpoint gets a scope automatically, and session-only endpoints are never
-open to tokens. A test lists all endpoints with their scopes.
+The first row that matches the path applies, so a new endpoint gets a scope automatically, and
+session-only endpoints are never open to tokens. A test lists all endpoints with their scopes.
 """
 
 from functools import cache
@@ -51,7 +51,7 @@ _BY_PATH: tuple[tuple[str, str], ...] = (
 
 @cache
 def scope_of(method: str, path: str) -> str:
-    """Return the scope that the endpoint requires, or NEVER (no token is accepted) or ALWAYS (any token is)."""
+    """Return the scope that the endpoint requires, NEVER (no token is accepted) or ALWAYS (any token is)."""
     if path in ("/api/v1/me", "/api/v1/outcome"):
         return ALWAYS if method == "GET" else NEVER
     if path == "/api/v1/me/deputies":

@@ -6,9 +6,9 @@ or sooner for an unknown origin, which may belong to a new member.
 
 import time
 from functools import lru_cache
-from ipaddress import ip_address
 
 from deskraft.api.core.problems import ApiError
+from deskraft.name_resolution import is_ip
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.replica import Replica
 
@@ -17,6 +17,7 @@ REFRESH_EVERY_SECONDS = 1.0
 MIN_REFRESH_SECONDS = 0.05
 
 _LOOPBACK_NAMES = {"127.0.0.1": "localhost", "[::1]": "localhost"}
+_is_address = lru_cache(maxsize=16)(is_ip)
 
 
 class Origins:
@@ -28,7 +29,7 @@ class Origins:
         self.know_names = public_origin != ""  # Without `public_url`, any host name is accepted.
         urls = (public_origin, *(node.url for node in config.nodes.values()))
         self._public = frozenset(url for url in urls if url)
-        self._schemes = _schemes(config)
+        self._schemes = schemes_of(config)
         self._record: tuple[str, ...] = ()
         self._origins: frozenset[str] = frozenset()
         self._checked_at = float("-inf")
@@ -72,20 +73,15 @@ class Origins:
             }
 
 
-@lru_cache(maxsize=16)
-def _is_address(text: str) -> bool:
-    try:
-        ip_address(text)
-    except ValueError:
-        return False
-    return True
+def schemes_of(config: Config) -> tuple[str, ...]:
+    """Return the URL schemes under which members serve, the safer one first.
 
-
-def _schemes(config: Config) -> tuple[str, ...]:
-    """Return the URL schemes under which members serve their pages."""
+    Plain HTTP is included only if the configuration allows it, because a joining node sends the secret member
+    token to these URLs.
+    """
     if config.tls is None:
         return ("http",)
-    return ("https",) if config.tls.mode == "require" else ("http", "https")
+    return ("https",) if config.tls.mode == "require" else ("https", "http")
 
 
 def _hosts_of(api: str) -> list[str]:

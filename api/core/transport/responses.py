@@ -82,12 +82,17 @@ def empty_response(index: int, *, status: int = 204, extra: Iterable[tuple[str, 
 
 
 def content_response(
-    body: bytes, media_type: str, index: int, *, extra: Iterable[tuple[str, str]] = ()
+    body: bytes,
+    media_type: str,
+    index: int,
+    *,
+    cache: str = "no-cache",
+    extra: Iterable[tuple[str, str]] = (),
 ) -> ContentResponse:
-    """Return a response of any media type, such as a page, a script or plain text."""
+    """Return a response of any media type, such as a page or a script. `cache` is its `Cache-Control`."""
     headers = _prepared(media_type)
     headers[INDEX_HEADER] = str(index)
-    headers["Cache-Control"] = "no-cache"
+    headers["Cache-Control"] = cache
     headers.extend(extra)
     response = ContentResponse(body=body, headers=headers)
     response.content = Content(body)

@@ -109,9 +109,7 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
         context.services.replica, user, context.request.match_info["booking_id"], attended=True
     )
     content = calendar_of_booking(state, booking, context.services.config.cluster, user.id)
-    response = content_response(content, _CONTENT_TYPE, context.index)
-    response.headers["Cache-Control"] = "no-store"
-    return response
+    return content_response(content, _CONTENT_TYPE, context.index, cache="no-store")
 
 
 @ROUTES.get(
@@ -145,9 +143,7 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
     content = await calendar_of(services.replica, feed, services.config.cluster, services.replica.now_ms())
     # The URL is a secret capability, so keep it out of Referer headers and shared caches.
     private = (("Referrer-Policy", "no-referrer"),)
-    response = content_response(content, _CONTENT_TYPE, context.index, extra=private)
-    response.headers["Cache-Control"] = "private, no-cache"
-    return response
+    return content_response(content, _CONTENT_TYPE, context.index, extra=private, cache="private, no-cache")
 
 
 def feeds_of(context: RequestContext, state: State, user_id: str) -> list[CalendarView]:

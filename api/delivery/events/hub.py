@@ -25,6 +25,7 @@ import logging
 import zlib
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Iterator
+from dataclasses import KW_ONLY, dataclass, field
 from time import perf_counter, thread_time
 
 from deskraft.api.core.problems import ApiError
@@ -62,45 +63,24 @@ _RESTS_A_PASS = 4  # Once all streams are up to date, the sleep is this many tim
 log = logging.getLogger("deskraft.api")
 
 
+@dataclass(slots=True, eq=False)
 class Stream:
     """One open server-sent event connection. The `alive` callback returns whether the subscriber is still authorised."""
 
-    __slots__ = (
-        "alive",
-        "checked_at",
-        "chunked",
-        "compressed",
-        "crc",
-        "ended",
-        "full_since",
-        "length",
-        "place",
-        "transport",
-        "view",
-        "written_at",
-    )
-
-    def __init__(
-        self,
-        transport: asyncio.Transport,
-        view: EventFilter,
-        place: EventPosition,
-        alive: Callable[[], bool],
-        *,
-        chunked: bool,
-        compressed: bool,
-    ) -> None:
-        self.transport = transport
-        self.view = view
-        self.place = place
-        self.alive = alive
-        self.chunked = chunked  # False for HTTP/1.0, which has no chunked transfer encoding.
-        self.compressed = compressed  # True if the response is one gzip member.
-        self.crc = self.length = 0  # Of the text so far, for the end of the gzip member.
-        self.ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self.written_at = 0.0
-        self.checked_at = 0.0  # Event loop time of the last periodic `alive` check.
-        self.full_since = 0.0  # Event loop time at which the write buffer filled up; 0 if it is not full.
+    transport: asyncio.Transport
+    view: EventFilter
+    place: EventPosition
+    alive: Callable[[], bool]
+    _: KW_ONLY
+    chunked: bool  # False for HTTP/1.0, which has no chunked transfer encoding.
+    compressed: bool  # True if the response is one gzip member.
+    # The checksum and the length of the text so far, for the end of the gzip member.
+    crc: int = 0
+    length: int = 0
+    ended: asyncio.Future[None] = field(default_factory=lambda: asyncio.get_running_loop().create_future())
+    written_at: float = 0.0
+    checked_at: float = 0.0  # Event loop time of the last periodic `alive` check.
+    full_since: float = 0.0  # Event loop time at which the write buffer filled up; 0 if it is not full.
 
     @property
     def is_blocked(self) -> bool:

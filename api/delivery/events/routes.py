@@ -37,8 +37,9 @@ MAX_FILTER_WORDS = 20
 MAX_FILTER_CHARACTERS = 1_000
 
 # Each open stream keeps its response in memory, so all streams copy these headers and share the strings.
-_HEADERS = content_response(b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no"),)).headers
-_HEADERS["Cache-Control"] = "no-store"
+_HEADERS = content_response(
+    b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no"),), cache="no-store"
+).headers
 _HEADERS["Vary"] = "Accept-Encoding"
 
 

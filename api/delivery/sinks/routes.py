@@ -212,13 +212,9 @@ def _next_due_ms(retries: dict[EventPosition, PendingRetry]) -> int:
 
 
 async def _shown(context: RequestContext, outcome: Outcome) -> web.Response:
-    view = await sink_view(context, _sink_in(outcome))
-    return json_response(view, context.index)
-
-
-def _sink_in(outcome: Outcome) -> Sink:
     assert isinstance(outcome.result, Sink)
-    return outcome.result
+    view = await sink_view(context, outcome.result)
+    return json_response(view, context.index)
 
 
 def _found(context: RequestContext, state: State) -> Sink:

@@ -161,7 +161,7 @@ async def _earlier_success(context: RequestContext, state: State, user_id: str, 
     outcome = state.outcome_of(user_id, key)
     if outcome is None or not outcome.ok:
         return None
-    return await context.stored_outcome(key, body)
+    return await context.stored_outcome(body)
 
 
 async def _uploaded_picture(state: State, body: PictureBody) -> Picture:

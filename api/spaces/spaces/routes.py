@@ -6,6 +6,7 @@ from typing import Any, get_args
 
 from aiohttp import web
 
+from deskraft.api.auth.handlers import listed_space_in_path
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_for_in, managed_booking
 from deskraft.api.core.json_encoding import encode, pre_encoded
@@ -175,7 +176,7 @@ def _outages(view: SpaceView) -> Iterator[OutageView]:
 )
 async def get_space(context: RequestContext, _: None) -> web.Response:
     state, reader_id = await context.read_optional_user_id()
-    view = space_view(_space_in_path(context, state), state, reader_id)
+    view = space_view(listed_space_in_path(context, state), state, reader_id)
     return json_response(view, context.index, extra=(space_etag(view),))
 
 
@@ -204,7 +205,7 @@ async def availability(context: RequestContext, _: None) -> web.Response:
     """Returns the state of each slot of each seat. For an authenticated caller, it also shows their own bookings and limits."""
     state, reader = await context.read_optional_user()
     reader_id = reader.id if reader else ""
-    space = _space_in_path(context, state)
+    space = listed_space_in_path(context, state)
     services = context.services
     criteria = wanted_in(context.query, state, space)
     page = services.features[DayPages].page(state, space, context.query["date"], criteria)
@@ -251,10 +252,3 @@ def first_reads(state: State, now_ms: int) -> tuple[str, ...]:
         if count and start_cell + count * space.slot_cells > now_cell:
             return listed, f"/api/v1/spaces/{space.id}/availability?date={day}"
     return (listed,)
-
-
-def _space_in_path(context: RequestContext, state: State) -> Space:
-    space = state.spaces.by_id.get(context.request.match_info["space_id"])
-    if space is None or is_retired(state, space.id):
-        raise ApiError("not-found", "There is no such space.")
-    return space
