@@ -2,7 +2,7 @@
 
 import { errorLine, reportIn, rowButton } from "./components.js";
 import { dialog, submitting, whenClosed } from "./dialog.js";
-import { el, findAll } from "./dom.js";
+import { controlRow, el, findAll, setText } from "./dom.js";
 import { translate } from "./i18n.js";
 import { timeName } from "./time.js";
 import { button, toast } from "./ui.js";
@@ -179,13 +179,10 @@ export function settings(content, work, label = "") {
     "form",
     { class: "admin-form card" },
     content,
-    el("div", { class: "admin-save" }, bad, el("div", { class: "row" }, pressed, state)),
+    el("div", { class: "admin-save" }, bad, controlRow(pressed, state)),
   );
   const fields = label ? null : guardFields(shape);
-  const mark = () => {
-    const text = fields?.isChanged() ? translate("ui.unsaved") : "";
-    if (state.textContent !== text) state.textContent = text;
-  };
+  const mark = () => setText(state, fields?.isChanged() ? translate("ui.unsaved") : "");
   for (const type of ["input", "change", "click"]) shape.addEventListener(type, mark);
   const save = async () => (await work(shape)) !== null && fields?.saved();
   shape.addEventListener(
@@ -234,7 +231,7 @@ export function copyField(title, secret, ...more) {
     }
     toast(t("copied"));
   };
-  return el("div", { class: "row" }, shown, rowButton(t("copy"), title, copy), more);
+  return controlRow(shown, rowButton(t("copy"), title, copy), more);
 }
 
 /** Open a dialog that shows a password or other secret that cannot be displayed again. */

@@ -1,6 +1,6 @@
 // The space picker in the header. It names the space that the screen shows, and is the only way to change it.
 
-import { byId, choice, el, fill, find } from "./dom.js";
+import { byId, choice, el, fill, find, optionsByName } from "./dom.js";
 import { translate } from "./i18n.js";
 import { isSpaceName } from "./spaces.js";
 
@@ -24,7 +24,7 @@ export function drawSpacePicker(space, choices, onPick) {
     brand.textContent = space.name;
   }
   const label = translate("book.space");
-  const options = choices.map(({ id, name }) => [id, name]);
+  const options = optionsByName(choices);
   const state = JSON.stringify([label, options]);
   if (state !== drawn) {
     drawn = state;

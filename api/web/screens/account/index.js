@@ -15,7 +15,7 @@ import {
   riskyButton,
   rowButton,
 } from "../../lib/components.js";
-import { el, find, icon } from "../../lib/dom.js";
+import { el, find, icon, quietLine } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { exactInput, field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -72,10 +72,7 @@ function show(container, parameters) {
       "header",
       { class: "view-head" },
       el("h1", { text: translate("account.title") }),
-      el("p", {
-        class: "quiet",
-        text: translate("account.who", { login: user().login, role: translate(`account.${user().role}`) }),
-      }),
+      quietLine(translate("account.who", { login: user().login, role: translate(`account.${user().role}`) })),
     ),
     el(
       "nav",
@@ -98,7 +95,7 @@ function sessionsCard(list) {
   return card(
     "sessions",
     translate("account.sessions"),
-    el("p", { class: "quiet", text: translate("account.sessionsHint") }),
+    quietLine(translate("account.sessionsHint")),
     list,
     acts(linkButton(translate("admin.security"), "#/security"), everywhere),
   );
@@ -139,9 +136,9 @@ function dataCard() {
   return card(
     "data",
     translate("account.data"),
-    el("p", { class: "quiet", text: translate("account.dataHint") }),
+    quietLine(translate("account.dataHint")),
     acts(button([icon("download"), translate("account.export")], download)),
-    el("p", { class: "quiet", text: translate("account.eraseHint") }),
+    quietLine(translate("account.eraseHint")),
     acts(button(translate("account.erase"), openErase, "danger")),
   );
 }

@@ -1,7 +1,7 @@
 // The notice above every screen that asks for a new code while the user's emails are paused.
 
 import { confirmDialog, submitting } from "../../lib/dialog.js";
-import { byId, el, fill, find } from "../../lib/dom.js";
+import { byId, controlRow, el, fill, find } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { field } from "../../lib/forms.js";
 import { onLanguage, translate } from "../../lib/i18n.js";
@@ -51,7 +51,7 @@ async function refresh() {
   fill(
     notice,
     el("p", { id: "paused-why", text: why }),
-    address ? codeForm(address, toAccount) : el("div", { class: "row" }, toAccount, laterButton()),
+    address ? codeForm(address, toAccount) : controlRow(toAccount, laterButton()),
   );
   byId("main").before(notice);
 }
@@ -107,10 +107,8 @@ function codeForm(address, toAccount) {
   return el(
     "form",
     { class: "stack", on: { submit } },
-    el("div", { class: "row" }, button(translate("messages.sendCode"), send, "main"), laterButton()),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(button(translate("messages.sendCode"), send, "main"), laterButton()),
+    controlRow(
       field(translate("messages.code"), code),
       el("button", { type: "submit", text: translate("factors.confirm") }),
     ),

@@ -4,7 +4,7 @@
 import { saveLocale } from "../../lib/account_locale.js";
 import { card } from "../../lib/components.js";
 import { mayLeave } from "../../lib/dialog.js";
-import { choice, el } from "../../lib/dom.js";
+import { choice, controlRow } from "../../lib/dom.js";
 import { field } from "../../lib/forms.js";
 import { language, languages, switchLanguage, translate } from "../../lib/i18n.js";
 import { THEMES, theme, useTheme } from "../../lib/theme.js";
@@ -23,9 +23,7 @@ export function lookCard() {
   return card(
     "look",
     translate("account.look"),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       field(translate("app.language"), tongue),
       field(
         translate("account.timeFormat"),

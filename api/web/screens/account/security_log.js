@@ -1,7 +1,7 @@
 // The user's security log screen, and the record list that the admin screen shares.
 
 import { acts, item, load, pageHead, placeholder, riskyButton } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, fill, quietLine } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
@@ -66,7 +66,7 @@ export function recordList(path, filters, beside) {
         foot,
         next
           ? button(translate("admin.more"), () => draw(next))
-          : el("p", { class: "quiet", text: translate("security.end", { days }) }),
+          : quietLine(translate("security.end", { days })),
       );
     });
   draw();

@@ -2,7 +2,7 @@
 // once.
 
 import { acts, item, itemList, loadingCard, riskyButton, ValidationError } from "../../lib/components.js";
-import { el } from "../../lib/dom.js";
+import { optionsByName, quietLine } from "../../lib/dom.js";
 import { checkboxes, checkedIn, field, fieldset, form, showOnce, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
@@ -70,13 +70,7 @@ export async function createToken(owner) {
       offered.map((each) => [each, scopeName(each)]),
     ),
   );
-  const places = fieldset(
-    translate("tokens.spaces"),
-    checkboxes(
-      "space",
-      (await spaces()).map((each) => [each.id, each.name]),
-    ),
-  );
+  const places = fieldset(translate("tokens.spaces"), checkboxes("space", optionsByName(await spaces())));
   const days = numberInput({ name: "days", min: 1, max: 366, value: 90, required: true });
   const made = await form({
     title: translate("tokens.new"),
@@ -107,6 +101,6 @@ export async function createToken(owner) {
     translate("tokens.once"),
     made.token,
     translate("ui.close"),
-    el("p", { class: "quiet", text: `OAuth client_id: ${made.id}` }),
+    quietLine(`OAuth client_id: ${made.id}`),
   );
 }

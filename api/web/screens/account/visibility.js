@@ -1,7 +1,7 @@
 // The settings for who, besides staff, can see where the user sits, and for being listed in the people directory.
 
 import { loadingCard } from "../../lib/components.js";
-import { choice, el } from "../../lib/dom.js";
+import { choiceOf, el } from "../../lib/dom.js";
 import { check, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -18,11 +18,9 @@ export const visibilityCard = () =>
       api.get(PATH),
       api.get(DIRECTORY),
     ]);
-    const select = choice(
-      CHOICES.map((each) => [each, translate(`visibility.${each}`)]),
-      chosen,
-      { name: "visibility" },
-    );
+    const select = choiceOf(CHOICES, (each) => translate(`visibility.${each}`), chosen, {
+      name: "visibility",
+    });
     const box = el("input", { type: "checkbox", name: "listed", checked: listed });
     saveOnChange(select, "value", (value) => api.put(PATH, { shown_to: value }));
     saveOnChange(box, "checked", (value) => api.put(DIRECTORY, { listed: value }));

@@ -1,6 +1,6 @@
 // The question of what happens to the bookings that a change affects, for administrators and the front desk.
 
-import { el } from "../../lib/dom.js";
+import { el, noteLine } from "../../lib/dom.js";
 import { check, fieldset, form, reasonField, t, textInput } from "../../lib/forms.js";
 
 /**
@@ -21,7 +21,7 @@ export function askAboutAffected({
   const why = textInput("reason", { value: reason });
   const question = [
     el("ul", { class: "admin-list", tabindex: 0, "aria-label": sentence }, rows),
-    count > rows.length && el("p", { class: "note", text: t("andMore", { count: count - rows.length }) }),
+    count > rows.length && noteLine(t("andMore", { count: count - rows.length })),
     fieldset(t("then"), check(t("thenKeep"), option("keep")), check(t("thenCancel", { count }), cancel)),
     reasonField(why),
   ];

@@ -2,7 +2,8 @@
 
 import { load, ValidationError } from "../../lib/components.js";
 import { submitting } from "../../lib/dialog.js";
-import { choice, clear, el, fill } from "../../lib/dom.js";
+import { choice, clear, controlRow, el, fill, noteLine } from "../../lib/dom.js";
+import { field, t } from "../../lib/forms.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { api, filled } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
@@ -11,7 +12,7 @@ import { labelOf, spaceName, spaces } from "../../lib/spaces.js";
 import { nearMoment } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { isGeneratedId } from "../account/security_log.js";
-import { field, frame, rawRecord, t } from "./common.js";
+import { frame, rawRecord } from "./common.js";
 
 const ENOUGH = 20; // per click on "more", fetch pages until this many records match the filter
 const MAX_PAGES = 10; // maximum pages fetched per click
@@ -99,7 +100,7 @@ export default {
   show(container, { subject = "", topic = "" }) {
     const body = frame(container, "audit");
     const rows = el("ul", { class: "admin-list card admin-audit" });
-    const foot = el("div", { class: "row" });
+    const foot = controlRow();
     const group = choice(
       [["", t("all")], ...Object.keys(GROUPS).map((each) => [each, t(`group.${each}`)])],
       topic,
@@ -123,7 +124,7 @@ export default {
           foot,
           next
             ? button(t("more"), () => draw(next, mine), "quiet")
-            : el("p", { class: "note", text: t(rows.hidden ? "auditNone" : "auditEnd") }),
+            : noteLine(t(rows.hidden ? "auditNone" : "auditEnd")),
         );
       });
     const begin = () => {

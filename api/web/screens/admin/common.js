@@ -1,4 +1,4 @@
-// Layout and navigation of the admin screens. Also re-exports their shared form, text, limit and change helpers.
+// Layout and navigation of the admin screens. Also re-exports their shared text, limit and change helpers.
 
 import { pageHead } from "../../lib/components.js";
 import { el, fill, find, icon } from "../../lib/dom.js";
@@ -9,7 +9,6 @@ import { today, zoneHere } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { showWarnings } from "../passes/parts.js";
 
-export * from "../../lib/forms.js";
 export * from "./changes.js";
 export * from "./limits.js";
 export * from "./texts.js";

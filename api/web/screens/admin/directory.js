@@ -1,14 +1,11 @@
 // Form fields for the settings that decide how well members see each other: whether they are one team, who can be
 // found in people search, and who sees where new members sit.
 
-import { choice } from "../../lib/dom.js";
-import { field, t } from "./common.js";
+import { choiceOf } from "../../lib/dom.js";
+import { field, t } from "../../lib/forms.js";
 
 export function directoryFields(settings) {
-  const select = (name, values, text) => {
-    const options = values.map((value) => [value, text(value)]);
-    return choice(options, settings[name], { name });
-  };
+  const select = (name, values, text) => choiceOf(values, text, settings[name], { name });
   const kind = select("organisation_kind", ["office", "coworking"], (value) => t(`setup.kind.${value}`));
   const directory = select("directory", ["everyone", "known"], (value) => t(`directory.${value}`));
   const shown = select("default_shown_to", ["nobody", "groups", "everybody"], (value) =>

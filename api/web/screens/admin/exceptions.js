@@ -1,23 +1,13 @@
 // The zone and group sections of the Rules form. Their dialogs edit a draft, which is stored when the form is saved.
 
 import { rowButton, ValidationError } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, fill, noteLine, optionsByName } from "../../lib/dom.js";
 import { merged } from "../../lib/edits.js";
+import { checkboxes, checkedIn, folded, form, t, whenChanged } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { ownFields } from "../../lib/policies.js";
 import { filled } from "../../lib/requests.js";
-import {
-  adminList,
-  adminRow,
-  checkboxes,
-  checkedIn,
-  folded,
-  form,
-  href,
-  t,
-  whenChanged,
-  whoseText,
-} from "./common.js";
+import { adminList, adminRow, href, whoseText } from "./common.js";
 import { limitsText } from "./limits.js";
 import { limitEdits, promptForLimits, setsAnything } from "./own_limits.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
@@ -76,7 +66,7 @@ async function promptForZone(zone, known, groups) {
     {},
     checkboxes(
       "groups",
-      groups.map(({ id, name }) => [id, name]),
+      optionsByName(groups),
       known?.groups.map(({ id }) => id),
     ),
   );
@@ -142,7 +132,7 @@ export function zoneRules(held, groups, onPasses) {
       return rule;
     },
   });
-  const hint = el("p", { class: "note", text: t(names.length ? "zonesHint" : "noZones") });
+  const hint = noteLine(t(names.length ? "zonesHint" : "noZones"));
   return {
     node: folded(t("zones"), [hint, nodes], stored().size > 0),
     read: () =>
@@ -175,7 +165,7 @@ export function groupLimits(held, groups, general) {
     },
   });
   const isKept = (group) => !edits.has(group) || setsAnything(stored().get(group), edits.get(group));
-  const hint = el("p", { class: "note", text: t(groups.length ? "groupLimitsHint" : "noGroups") });
+  const hint = noteLine(t(groups.length ? "groupLimitsHint" : "noGroups"));
   return {
     node: folded(t("groupLimits"), [hint, nodes], stored().size > 0),
     read: () => [...read().keys()].filter(isKept).map((group) => ({ group, policy: edits.get(group) ?? {} })),

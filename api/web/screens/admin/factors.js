@@ -3,9 +3,10 @@
 import { loadInto } from "../../lib/components.js";
 import { choice } from "../../lib/dom.js";
 import { editSender } from "../../lib/edits.js";
+import { field, settings, t } from "../../lib/forms.js";
 import { api } from "../../lib/requests.js";
 import { toast } from "../../lib/ui.js";
-import { field, frame, settings, t } from "./common.js";
+import { frame } from "./common.js";
 import { FACTOR_POLICIES } from "./facts.js";
 
 const PATH = "/api/v1/admin/factor-policy";

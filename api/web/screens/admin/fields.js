@@ -1,12 +1,13 @@
 // Custom seat fields: the editor for a space's field definitions, and the inputs for one seat's values.
 
 import { rowButton } from "../../lib/components.js";
-import { choice, el, find, findAll } from "../../lib/dom.js";
+import { choiceOf, el, find, findAll, noteLine, stack } from "../../lib/dom.js";
 import { mergedBy } from "../../lib/edits.js";
+import { check, field, form, t, whenChanged } from "../../lib/forms.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { fieldsOf } from "../../lib/spaces.js";
 import { button } from "../../lib/ui.js";
-import { check, field, form, save, section, t, whenChanged } from "./common.js";
+import { save, section } from "./common.js";
 import { FIELD_KINDS } from "./facts.js";
 
 /** Return the first unused field ID of the form `f<number>`. Users never see these IDs. */
@@ -22,7 +23,7 @@ export function seatFields(held, redraw) {
   return section(
     t("seatFields"),
     "admin-form",
-    el("p", { class: "note", text: t("seatFieldsHint") }),
+    noteLine(t("seatFieldsHint")),
     names.length > 0 && el("p", { text: names.join(" · ") }),
     el(
       "div",
@@ -33,14 +34,10 @@ export function seatFields(held, redraw) {
 }
 
 function editFields(held, redraw) {
-  const list = el("div", { class: "stack" });
+  const list = stack();
   const row = ({ id, name, kind, unit, options }) => {
     const title = el("input", { type: "text", name: "field", required: true, maxlength: 100, value: name });
-    const kinds = choice(
-      FIELD_KINDS.map((each) => [each, t(`kind.${each}`)]),
-      kind,
-      { name: "kind" },
-    );
+    const kinds = choiceOf(FIELD_KINDS, (each) => t(`kind.${each}`), kind, { name: "kind" });
     const more = el("input", {
       type: "text",
       name: "more",
@@ -103,11 +100,7 @@ function editFields(held, redraw) {
   return form({
     title: t("seatFields"),
     send: t("save"),
-    content: [
-      el("p", { class: "note", text: t("removeFieldHint") }),
-      list,
-      el("div", {}, button(t("addField"), add)),
-    ],
+    content: [noteLine(t("removeFieldHint")), list, el("div", {}, button(t("addField"), add))],
     work: () => save(held, { body, title: t("seatFields") }, redraw),
   });
 }
@@ -122,8 +115,9 @@ export function valuesOf(space, seat = { fields: {} }) {
       return { id: each.id, node: check(each.name, input), value: () => input.checked || null };
     }
     if (each.kind === "choice") {
-      const options = ["", ...each.options].map((option) => [option, option || "—"]);
-      const input = choice(options, had ?? "", { name: `field-${each.id}` });
+      const input = choiceOf(["", ...each.options], (option) => option || "—", had ?? "", {
+        name: `field-${each.id}`,
+      });
       return { id: each.id, node: field(each.name, input), value: () => input.value || null };
     }
     const input = numberInput({

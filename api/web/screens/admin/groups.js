@@ -1,9 +1,10 @@
 // Admin screens for user groups and their members. Zones are reserved for groups in a space's Rules tab instead.
 
-import { load } from "../../lib/components.js";
+import { load, loadInto } from "../../lib/components.js";
 import { stillWanted } from "../../lib/dialog.js";
-import { el, fill } from "../../lib/dom.js";
+import { controlRow, el, fill, noteLine } from "../../lib/dom.js";
 import { MAX_ADDRESS } from "../../lib/facts.js";
+import { exactInput, field, folded, form, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { adminPath, api } from "../../lib/requests.js";
@@ -13,7 +14,7 @@ import { searchKey } from "../../lib/search.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { button, empty, openButton } from "../../lib/ui.js";
-import { changeMembers, exactInput, field, folded, form, frame, href, t } from "./common.js";
+import { changeMembers, frame, href } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
 const pathOf = (id) => adminPath("groups", id);
@@ -66,7 +67,7 @@ function list(container) {
     );
     fill(
       body,
-      el("p", { class: "note", text: t("groupsHint") }),
+      noteLine(t("groupsHint")),
       items.length
         ? dataTable(t("groups"), [t("name"), t("people"), t("id")], rows)
         : empty(t("noGroups"), button(t("firstGroup"), create)),
@@ -93,59 +94,53 @@ async function remove(id, name) {
 }
 
 function group(container, id) {
-  const body = frame(container, "groups", [], id);
-  const draw = () =>
-    load(body, async () => {
-      const { name, members } = await api.get(pathOf(id));
-      fill(container.querySelector("h1"), name);
-      const act = (title, parts) =>
-        button(title, async () => {
-          if (await form({ title, ...parts })) await draw();
-        });
-      const addPerson = () =>
-        act(t("addPerson"), {
-          content: field(
-            translate("deputies.login"),
-            exactInput("login", { maxlength: MAX_ADDRESS, autofocus: true }),
-          ),
-          work: async (shape) => {
-            const login = String(new FormData(shape).get("login")).trim();
-            const who = await api.get(`/api/v1/people/${encodeURIComponent(login)}`);
-            return changeMembers(id, { add: [who.id] });
-          },
-        });
-      const rows = members.map((who) =>
-        tableRow([
-          el("a", { href: href("people", { id: who.id }), text: nameOf(who) }),
-          rowActions(nameOf(who), [
-            {
-              name: "remove",
-              text: translate("deputies.remove"),
-              primary: true,
-              act: () => changeMembers(id, { remove: [who.id] }).then(draw),
-            },
-          ]),
-        ]),
-      );
-      fill(
-        body,
-        el(
-          "div",
-          { class: "row" },
-          members.length > 0 && addPerson(),
-          act(t("rename"), {
-            content: nameField(name),
-            async work(shape) {
-              const edited = new FormData(shape).get("name");
-              if (edited !== name) await api.patch(pathOf(id), { name: edited });
-            },
-          }),
-          button(t("removeGroup"), () => remove(id, name), "danger"),
+  loadInto(frame(container, "groups", [], id), async (draw) => {
+    const { name, members } = await api.get(pathOf(id));
+    fill(container.querySelector("h1"), name);
+    const act = (title, parts) =>
+      button(title, async () => {
+        if (await form({ title, ...parts })) await draw();
+      });
+    const addPerson = () =>
+      act(t("addPerson"), {
+        content: field(
+          translate("deputies.login"),
+          exactInput("login", { maxlength: MAX_ADDRESS, autofocus: true }),
         ),
-        members.length ? dataTable(t("people"), [t("name"), ""], rows) : empty(t("nobodyIn"), addPerson()),
-      );
-    });
-  draw();
+        work: async (shape) => {
+          const login = String(new FormData(shape).get("login")).trim();
+          const who = await api.get(`/api/v1/people/${encodeURIComponent(login)}`);
+          return changeMembers(id, { add: [who.id] });
+        },
+      });
+    const rows = members.map((who) =>
+      tableRow([
+        el("a", { href: href("people", { id: who.id }), text: nameOf(who) }),
+        rowActions(nameOf(who), [
+          {
+            name: "remove",
+            text: translate("deputies.remove"),
+            primary: true,
+            act: () => changeMembers(id, { remove: [who.id] }).then(draw),
+          },
+        ]),
+      ]),
+    );
+    return [
+      controlRow(
+        members.length > 0 && addPerson(),
+        act(t("rename"), {
+          content: nameField(name),
+          async work(shape) {
+            const edited = new FormData(shape).get("name");
+            if (edited !== name) await api.patch(pathOf(id), { name: edited });
+          },
+        }),
+        button(t("removeGroup"), () => remove(id, name), "danger"),
+      ),
+      members.length ? dataTable(t("people"), [t("name"), ""], rows) : empty(t("nobodyIn"), addPerson()),
+    ];
+  });
 }
 
 export default {

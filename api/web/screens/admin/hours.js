@@ -1,23 +1,22 @@
 // The tab for editing a space's weekly opening hours.
 
 import { ValidationError } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, fill, noteLine } from "../../lib/dom.js";
 import { merged } from "../../lib/edits.js";
 import { WEEKDAYS } from "../../lib/facts.js";
-import { translate } from "../../lib/i18n.js";
-import { button } from "../../lib/ui.js";
 import {
   changedOf,
   check,
   clockInput,
   clockOf,
   endClockOf,
-  save,
   settings,
   t,
-  weekday,
   whenChanged,
-} from "./common.js";
+} from "../../lib/forms.js";
+import { translate } from "../../lib/i18n.js";
+import { button } from "../../lib/ui.js";
+import { save, weekday } from "./common.js";
 
 export default function hours(body, held, redraw) {
   const shown = held.space.hours;
@@ -33,11 +32,8 @@ export default function hours(body, held, redraw) {
     const closed = el("span", { class: "note", text: translate("book.state.closed") });
     const times = el("span", { class: "row" }, from, "–", to);
     const show = () => {
-      times.hidden = !open.checked;
+      times.hidden = from.disabled = to.disabled = !open.checked;
       closed.hidden = open.checked;
-      [from, to].forEach((each) => {
-        each.disabled = !open.checked;
-      });
     };
     whenChanged([open], show);
     return {
@@ -80,13 +76,13 @@ export default function hours(body, held, redraw) {
     body,
     settings(
       [
-        el("p", { class: "note", text: t("inZone", { zone: held.space.timezone }) }),
+        noteLine(t("inZone", { zone: held.space.timezone })),
         el(
           "div",
           {},
           rows.map((row) => row.node),
         ),
-        el("p", { class: "note", text: t("oneSpan") }),
+        noteLine(t("oneSpan")),
         el("div", {}, button(t("asMonday"), asMonday)),
       ],
       send,

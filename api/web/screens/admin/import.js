@@ -2,8 +2,9 @@
 
 import { linkButton, load } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
+import { t } from "../../lib/forms.js";
 import { hash } from "../../lib/route.js";
-import { frame, href, readSpaces, spaceChoices, t } from "./common.js";
+import { frame, href, readSpaces, spaceChoices } from "./common.js";
 import { importForm } from "./import_form.js";
 
 /** By table type, a function that returns [the navigation entry to highlight, the URL of the list to return to]. */

@@ -3,7 +3,7 @@
 
 import { load } from "../../lib/components.js";
 import { submitting } from "../../lib/dialog.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, choiceOf, controlRow, el, fill, noteLine } from "../../lib/dom.js";
 import { fileDrop } from "../../lib/file_drop.js";
 import { check, field, t, whenChanged } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -24,14 +24,12 @@ export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed
 }
 
 const optionBox = (name) => el("input", { type: "checkbox", name });
-const hintedOption = (key, input) =>
-  el("div", {}, check(t(key), input), el("p", { class: "note", text: t(`${key}.hint`) }));
+const hintedOption = (key, input) => el("div", {}, check(t(key), input), noteLine(t(`${key}.hint`)));
 
 /** The controls that say what a file holds and how to import it. */
 class ImportOptions {
   constructor(spaces, kind, spaceId) {
-    const tables = TABLES.map((table) => [table, t(`table.${table}`)]);
-    this.what = choice(tables, kind, { name: "what" });
+    this.what = choiceOf(TABLES, (table) => t(`table.${table}`), kind, { name: "what" });
     this.space = choice([["", t("asTableSays")], ...spaces], spaceId, { name: "space" });
     this.history = optionBox("history");
     this.sync = optionBox("sync");
@@ -143,13 +141,13 @@ class ImportForm {
     return el(
       "form",
       { class: "admin-form card table-import", on: { submit: submitting(() => this.preview()) } },
-      !isFixed && [el("h2", { text: t("import") }), el("p", { class: "note", text: t("importHint") })],
+      !isFixed && [el("h2", { text: t("import") }), noteLine(t("importHint"))],
       hasFields && el("div", { class: "table-fields" }, !isFixed && field(t("table"), what), spaceField),
       hint,
       historyField,
       syncField,
       fileDrop(this.file.input, t("importFormats")),
-      !isFixed && el("div", { class: "row" }, this.checkButton),
+      !isFixed && controlRow(this.checkButton),
       this.report,
     );
   }
@@ -222,7 +220,7 @@ class ImportForm {
       this.report,
       this.file.report(preview, this.options.holdOffer(preview)),
       this.options.groupsOffer(preview),
-      isWorthImporting(preview, terms) && el("div", { class: "row" }, importButton),
+      isWorthImporting(preview, terms) && controlRow(importButton),
     );
   }
 

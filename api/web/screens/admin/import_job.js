@@ -5,7 +5,7 @@
 import { apiRequest, origins } from "../../lib/api.js";
 import { pause } from "../../lib/clock.js";
 import { ValidationError } from "../../lib/components.js";
-import { el } from "../../lib/dom.js";
+import { controlRow, el, setText } from "../../lib/dom.js";
 import { t } from "../../lib/forms.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { button } from "../../lib/ui.js";
@@ -52,10 +52,10 @@ export class ImportJob {
     this.node = el(
       "div",
       { class: "table-progress" },
-      el("div", { class: "row" }, this.step, this.count),
+      controlRow(this.step, this.count),
       this.bar,
       this.note,
-      el("div", { class: "row" }, button(t("job.stop"), stop)),
+      controlRow(button(t("job.stop"), stop)),
     );
   }
 
@@ -133,7 +133,7 @@ export class ImportJob {
   show({ status, done, total }) {
     const steps = { number: STEPS.indexOf(status) + 1, steps: STEPS.length - (this.dryRun ? 1 : 0) };
     const step = t("job.step", { ...steps, name: t(`job.${status}`) });
-    if (this.step.textContent !== step) this.step.textContent = step; // screen readers announce each step only once
+    setText(this.step, step); // screen readers announce each step only once
     this.node.dataset.step = status;
     const [part, whole] = [done, total].map((each) => each.toLocaleString(document.documentElement.lang));
     const inRows = total > 0 && (status === "checking" || status === "importing");

@@ -2,18 +2,19 @@
 
 import { card } from "../../lib/components.js";
 import { stillWanted } from "../../lib/dialog.js";
-import { el, fill } from "../../lib/dom.js";
+import { controlRow, el, fill, noteLine } from "../../lib/dom.js";
 import { editSender } from "../../lib/edits.js";
+import { confirmForm, field, form, t } from "../../lib/forms.js";
 import { allPages } from "../../lib/pages.js";
 import { dateInput } from "../../lib/pickers.js";
-import { adminPath, api, bookingPath } from "../../lib/requests.js";
+import { adminPath, api, bookingPath, spacePath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf, spaceName } from "../../lib/spaces.js";
 import { dateOf, dayName, earliestToday, nearMoment } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { briefName } from "../mine/labels.js";
 import { roomOf } from "../rooms/attendees.js";
-import { adminList, adminRow, confirmForm, field, form, href, t } from "./common.js";
+import { adminList, adminRow, href } from "./common.js";
 import { madeSecrets } from "./made_secrets.js";
 
 const HOLDERS_SHOWN = 20;
@@ -34,8 +35,7 @@ export async function cancelEverything(id) {
   const { items } = await upcomingOf(id);
   for (const each of items.filter(isLive)) await api.post(bookingPath(each.id, "cancel"));
   const { items: desks } = await desksOf(id);
-  for (const desk of desks)
-    await api.delete(`/api/v1/spaces/${encodeURIComponent(desk.space_id)}/assignments/${desk.id}`);
+  for (const desk of desks) await api.delete(spacePath(desk.space_id, `assignments/${desk.id}`));
 }
 
 /**
@@ -66,7 +66,7 @@ async function laterHoldings(who, input) {
       part("bookings", later.filter((booking) => !roomOf(booking)).map(briefName)),
       part("meetings", later.filter(roomOf).map(briefName)),
     ].filter(Boolean);
-    fill(node, day && (parts.length ? parts : el("p", { class: "note", text: t("leaver.later.none") })));
+    fill(node, day && (parts.length ? parts : noteLine(t("leaver.later.none"))));
   };
   input.addEventListener("input", draw);
   draw();
@@ -110,9 +110,7 @@ export function membershipCard(who, redraw) {
     t("leaver.title"),
     el("p", { text: who.last_day ? lastDayText(who) : t("leaver.noLastDay") }),
     who.holds_desks && el("p", { class: "warn", text: desksText(who) }),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       !isOver &&
         button(t(who.last_day ? "leaver.move" : "leaver.set"), edit, "", { data: { act: "last-day" } }),
       !isOver &&
@@ -132,7 +130,7 @@ export function holdersCard() {
     const rows = items.map((who) =>
       adminRow({}, el("a", { href: href("people", { id: who.id }), text: nameOf(who) }), desksText(who)),
     );
-    const more = next && el("p", { class: "note", text: t("leaver.more") });
+    const more = next && noteLine(t("leaver.more"));
     fill(node, rows.length > 0 && card("desk-holders", t("leaver.holders"), adminList(rows), more));
   };
   // The table below reports a failed read.

@@ -1,7 +1,7 @@
 // The part of a dialog that names the service accounts' tokens of an administrator who is blocked, demoted or deleted.
 
 import { el } from "../../lib/dom.js";
-import { t } from "./common.js";
+import { t } from "../../lib/forms.js";
 
 /** List the tokens that the person made: first those that will end, and then those that stay. */
 export const madeSecrets = (who) =>

@@ -3,8 +3,9 @@
 import { mayUseAddresses } from "../../lib/address_typos.js";
 import { SITE } from "../../lib/base_path.js";
 import { load } from "../../lib/components.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, controlRow, el, fill, noteLine } from "../../lib/dom.js";
 import { merged, readFresh } from "../../lib/edits.js";
+import { field, form, settings, t } from "../../lib/forms.js";
 import { apiLanguage, knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
@@ -12,7 +13,7 @@ import { dataTable, tableRow } from "../../lib/table.js";
 import { button, toast } from "../../lib/ui.js";
 import { mailLanguageChoice } from "../account/messages.js";
 import { failureWarnings, readSinkFailures } from "../cluster/failures.js";
-import { field, form, frame, readSpaces, section, settings, spaceChoices, t } from "./common.js";
+import { frame, readSpaces, section, spaceChoices } from "./common.js";
 import { MAIL_PLACEHOLDERS } from "./facts.js";
 
 const PATH = "/api/v1/admin/mail-texts";
@@ -46,7 +47,7 @@ function testCard(ownAddress) {
   const result = el("div", { "aria-live": "polite" });
   const send = async () => {
     if (address.value !== ownAddress && !(await mayUseAddresses(address.value))) return;
-    fill(result, el("p", { class: "note", text: t("testMail.sending") }));
+    fill(result, noteLine(t("testMail.sending")));
     try {
       const body = { address: address.value, language: apiLanguage() };
       const { accepted, answer } = await api.post("/api/v1/admin/test-mail", body, { slow: true });
@@ -112,12 +113,10 @@ async function edit(text, spaceId, redraw) {
     title: nameOf(text.kind),
     send: t("save"),
     content: [
-      el("p", { class: "note", text: t("bracesHint", BRACES) }),
+      noteLine(t("bracesHint", BRACES)),
       field(t("subject"), subject, text.usual_subject),
       field(t("opening"), opening, text.usual_opening),
-      el(
-        "div",
-        { class: "row" },
+      controlRow(
         button(t("preview"), look, "quiet"),
         button(
           t("usualWords"),
@@ -177,7 +176,7 @@ export default {
         body,
         failureWarnings(failures.filter((failure) => failure.subject === "mail")),
         available ? testCard(address) : howToSetUp(),
-        el("p", { class: "note", text: t("mailsHint") }),
+        noteLine(t("mailsHint")),
         el(
           "div",
           { class: "row filters" },

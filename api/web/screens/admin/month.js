@@ -1,8 +1,9 @@
 // The month's end screen: one table of booked hours, charges, no-shows and sales by person, which is also a workbook.
 
 import { load } from "../../lib/components.js";
-import { el, fill, refill, setOptions } from "../../lib/dom.js";
+import { el, fill, noteLine, refill, setOptions } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
+import { field, t } from "../../lib/forms.js";
 import { language, locale, translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { amountText } from "../../lib/pass_amounts.js";
@@ -12,7 +13,7 @@ import { spaceName } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { daysAfter, inWords } from "../../lib/time.js";
 import { button, empty } from "../../lib/ui.js";
-import { field, frame, href, readSpaces, spaceChoices, t, todayAt } from "./common.js";
+import { frame, href, readSpaces, spaceChoices, todayAt } from "./common.js";
 
 const PATH = "/api/v1/admin/reports/people";
 const MONTHS_OFFERED = 36;
@@ -145,11 +146,9 @@ function show(container, parameters) {
         report.charges_incomplete && el("p", { class: "warn", text: t("month.incomplete") }),
         report.sales_incomplete && el("p", { class: "warn", text: t("month.salesIncomplete") }),
         report.settings_incomplete && el("p", { class: "warn", text: t("settingsIncomplete") }),
-        report.has_sales === false && el("p", { class: "note", text: t("month.noSales") }),
-        report.rows.length
-          ? [table(report), el("p", { class: "note", text: t("month.hint") })]
-          : empty(t("month.empty")),
-        hasSold(report.rows) && el("p", { class: "note", text: t("month.soldHint") }),
+        report.has_sales === false && noteLine(t("month.noSales")),
+        report.rows.length ? [table(report), noteLine(t("month.hint"))] : empty(t("month.empty")),
+        hasSold(report.rows) && noteLine(t("month.soldHint")),
       ),
   });
   const change = () => {

@@ -1,6 +1,6 @@
 // The dialog for the limits of a group or person. Each field shows the value in force, and is inherited until it is edited.
 
-import { el, fill } from "../../lib/dom.js";
+import { el, fill, noteLine } from "../../lib/dom.js";
 import { check, form, t } from "../../lib/forms.js";
 import { button } from "../../lib/ui.js";
 import { arranged, LIMITS, limitSetting, linkOneSeat } from "./limits.js";
@@ -91,7 +91,7 @@ export async function promptForLimits(
   return form({
     title,
     send,
-    content: [check(t("ownLimits"), hasOwn), el("p", { class: "note", text: t("ownLimitsHint") }), limits],
+    content: [check(t("ownLimits"), hasOwn), noteLine(t("ownLimitsHint")), limits],
     work: async () => Object.fromEntries(hasOwn.checked ? read() : []),
   });
 }

@@ -1,7 +1,8 @@
 // The admin list of users, with the open invitations.
 
 import { load } from "../../lib/components.js";
-import { choice, el, fill, find } from "../../lib/dom.js";
+import { choice, controlRow, el, fill, find } from "../../lib/dom.js";
+import { check, field, form, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
@@ -9,7 +10,7 @@ import { nameOf } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { button, empty, toast } from "../../lib/ui.js";
-import { check, field, form, frame, href, importLink, t } from "./common.js";
+import { frame, href, importLink } from "./common.js";
 import { invitations } from "./invitations.js";
 import { holdersCard } from "./leavers.js";
 import { chips, person } from "./person.js";
@@ -137,7 +138,7 @@ function list(container) {
     table,
     foot,
     invited.node,
-    el("div", { class: "row" }, button(t("endAll"), logEverybodyOut, "quiet")),
+    controlRow(button(t("endAll"), logEverybodyOut, "quiet")),
   );
   body.hidden = true; // hide until the card above the table has loaded, to avoid a layout shift
   Promise.all([draw(), newcomers.ready, holders.ready]).then(() => {

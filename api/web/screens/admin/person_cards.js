@@ -2,7 +2,8 @@
 // that redraws the page.
 
 import { card, linkButton } from "../../lib/components.js";
-import { choice, el, refill } from "../../lib/dom.js";
+import { choice, controlRow, el, noteLine, optionsByName, refill } from "../../lib/dom.js";
+import { field, form, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { amountText } from "../../lib/pass_amounts.js";
@@ -16,24 +17,16 @@ import { assign, assignmentActions } from "../desk/assignments.js";
 import { termsText, words } from "../mine/assignments.js";
 import { holderText, lotsText } from "../passes/parts.js";
 import { balanceActions, grant } from "../passes/staff.js";
-import { adminList, adminRow, changeMembers, field, form, href, readGroups, t } from "./common.js";
+import { adminList, adminRow, changeMembers, href, readGroups } from "./common.js";
 
 const items = async (path) => (await api.get(`/api/v1/${path}`)).items;
 
 const listCard = (name, title, rows, emptyText, ...actions) =>
-  card(
-    `person-${name}`,
-    title,
-    rows.length ? adminList(rows) : el("p", { class: "note", text: emptyText }),
-    el("div", { class: "row" }, actions),
-  );
+  card(`person-${name}`, title, rows.length ? adminList(rows) : noteLine(emptyText), controlRow(actions));
 
 /** Prompt the user to select from `records` ([{id, name}]). Resolves with the selected ID, or undefined if dismissed. */
 function pick(title, label, records) {
-  const select = choice(
-    records.map(({ id, name }) => [id, name]),
-    "",
-  );
+  const select = choice(optionsByName(records), "");
   const content = field(label, select);
   return form({ title, content, send: translate("join.next"), work: async () => select.value });
 }
@@ -42,10 +35,7 @@ export async function groupsCard(person, redraw) {
   const others = (await readGroups()).filter(({ id }) => !person.groups.some((own) => own.id === id));
 
   const add = async () => {
-    const select = choice(
-      others.map(({ id, name }) => [id, name]),
-      "",
-    );
+    const select = choice(optionsByName(others), "");
     await form({
       title: t("person.addToGroup"),
       content: field(t("column.group"), select),

@@ -1,8 +1,9 @@
 // A person's card of limits: their own limits in each space, and the period in which they are barred from booking.
 
 import { rowButton } from "../../lib/components.js";
-import { el } from "../../lib/dom.js";
+import { controlRow, el } from "../../lib/dom.js";
 import { readFresh } from "../../lib/edits.js";
+import { form, t } from "../../lib/forms.js";
 import { groupPoliciesOf, inheritedPolicy, ownFields } from "../../lib/policies.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
@@ -11,7 +12,7 @@ import { nearMoment } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { dateRange } from "../mine/assignments.js";
 import { showWarnings } from "../passes/parts.js";
-import { adminList, form, section, t } from "./common.js";
+import { adminList, section } from "./common.js";
 import { limitsText } from "./limits.js";
 import { limitEdits, promptForLimits, setsAnything } from "./own_limits.js";
 
@@ -91,6 +92,6 @@ export async function limitsCard(who, draw) {
     "",
     adminList((await spaces()).map((space) => spaceRow(who, space, draw))),
     el("p", { text: banText }),
-    el("div", { class: "row" }, banButton),
+    controlRow(banButton),
   );
 }

@@ -4,7 +4,7 @@ import { mayUseAddresses } from "../../lib/address_typos.js";
 import { card, load, ValidationError } from "../../lib/components.js";
 import { csvOf } from "../../lib/csv.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { el, fill } from "../../lib/dom.js";
+import { controlRow, el, fill } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { MAX_PAGE } from "../../lib/facts.js";
 import { copyField, field, form, showOnce, t } from "../../lib/forms.js";
@@ -83,7 +83,7 @@ function showLinks(links) {
     title: t("newcomers.links"),
     content: [
       el("p", { text: t("newcomers.linksHint", { until }) }),
-      el("div", { class: "row" }, button(t("newcomers.sheet"), save, "", { data: { act: "sheet" } })),
+      controlRow(button(t("newcomers.sheet"), save, "", { data: { act: "sheet" } })),
       links.length <= MAX_LISTED && links.map(listed),
     ],
     send: translate("book.finish"),
@@ -135,9 +135,7 @@ export function newcomersCard(onInvited = () => {}) {
       fill(
         node,
         el("p", { text: summary.filter(Boolean).join(" ") }),
-        el(
-          "div",
-          { class: "row" },
+        controlRow(
           (uninvited > 0 || !isComplete) && action("invite", toInvite, "main", pausedOf(others)),
           invited.length > 0 && action("again", idsOf(invited), "", pausedOf(invited)),
         ),
@@ -205,9 +203,7 @@ export function invitationCard(person, redraw) {
         })
       : el("p", { text: status }),
     person.address_paused && !invitation && el("p", { class: "warn", text: t("person.addressPaused") }),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       action(t(invitation ? "newcomers.inviteAgain" : "invite"), () => invitePeople([id]), "main"),
       invitation?.mailed && action(t("person.getLink"), () => invitePeople([id], false), ""),
       action(t("person.changeEmail"), () => changeAddress(person), ""),

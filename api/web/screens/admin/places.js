@@ -1,6 +1,6 @@
 // Form fields that list a new space's desks and meeting rooms, used in the setup guide and the "New space" dialog.
 
-import { el } from "../../lib/dom.js";
+import { controlRow, el } from "../../lib/dom.js";
 import { changedOf, field, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
@@ -87,7 +87,7 @@ export function placeFields(typed = typedOf([]), autofocus = false) {
     "fieldset",
     { class: "seat-list", on: { input: update } },
     floors.map((floor) => floor.node),
-    el("div", { class: "row" }, button(t("plan.addFloor"), addFloor, "", { data: { act: "addFloor" } })),
+    controlRow(button(t("plan.addFloor"), addFloor, "", { data: { act: "addFloor" } })),
     capacityField,
   );
   update();

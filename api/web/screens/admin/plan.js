@@ -3,12 +3,13 @@
 // plan/draft.js holds the state, plan/canvas.js renders it, and plan/gestures.js and plan/controls.js modify it.
 
 import { ValidationError } from "../../lib/components.js";
-import { el, fill, setOptions } from "../../lib/dom.js";
+import { el, fill, setOptions, setText } from "../../lib/dom.js";
+import { field, form, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { boundsOf } from "../../lib/plan/geometry.js";
 import { busy, button, toast, toastRefusal } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
-import { change, field, form, readSpace, t } from "./common.js";
+import { change, readSpace } from "./common.js";
 import { PICTURE_TYPES, readPicture, savePicture } from "./picture.js";
 import { Canvas, describe } from "./plan/canvas.js";
 import { commandsOf, onKey, selectionFields, toolbar, tray } from "./plan/controls.js";
@@ -158,9 +159,7 @@ async function store(held, draft, report) {
 export function planEditor(held, { ownSave = true } = {}) {
   const status = el("p", { class: "unseen", role: "status" });
   const progress = el("span", { class: "note", role: "status" });
-  const report = (text) => {
-    progress.textContent = text;
-  };
+  const report = (text) => setText(progress, text);
   /** @type {string[]} */
   const addresses = []; // object URLs of the images read from files, revoked on close
   const draft = new Draft(held.space, (settled) => update(settled));

@@ -1,7 +1,8 @@
 // The admin screen for API clients: service accounts with their tokens, and the keys that sign access tokens.
 
-import { card, load } from "../../lib/components.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { card, loadInto } from "../../lib/components.js";
+import { choiceOf, controlRow, el, noteLine } from "../../lib/dom.js";
+import { check, confirmForm, exactInput, field, form, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { api } from "../../lib/requests.js";
@@ -9,7 +10,7 @@ import { nearMoment } from "../../lib/time.js";
 import { button, openButton } from "../../lib/ui.js";
 import { createToken, tokenList } from "../account/tokens.js";
 import { NewUsername } from "../login/username.js";
-import { adminList, adminRow, check, confirmForm, exactInput, field, form, frame, t } from "./common.js";
+import { adminList, adminRow, frame } from "./common.js";
 
 const SERVICES = "/api/v1/admin/service-accounts";
 const KEYS = "/api/v1/admin/keys";
@@ -60,11 +61,9 @@ function serviceCard(each, draw) {
   return card(
     `service-${each.id}`,
     each.login,
-    el("p", { class: "note", text: notes.filter(Boolean).join(" · ") }),
+    noteLine(notes.filter(Boolean).join(" · ")),
     tokenList(each.tokens, owner),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       button(translate("tokens.new"), () => createToken(owner), "quiet"),
       button(t("removeSink"), () => remove().then(draw), "quiet"),
     ),
@@ -72,10 +71,7 @@ function serviceCard(each, draw) {
 }
 
 function rotate(newest = { algorithm: "EdDSA", max_age_days: 90 }) {
-  const algorithm = choice(
-    ["EdDSA", "HS256"].map((each) => [each, each]),
-    newest.algorithm,
-  );
+  const algorithm = choiceOf(["EdDSA", "HS256"], (each) => each, newest.algorithm);
   const days = numberInput({
     min: 0,
     max: 366,
@@ -109,13 +105,9 @@ function keysCard(keys, draw) {
   return card(
     "signing-keys",
     t("keys"),
-    el("p", { class: "note", text: t("keys.hint") }),
+    noteLine(t("keys.hint")),
     keys.length ? adminList(keys.map(row)) : el("p", { text: t("keys.none") }),
-    el(
-      "div",
-      { class: "row" },
-      button(t("keys.rotate"), () => rotate(keys.at(-1)).then(draw), "quiet"),
-    ),
+    controlRow(button(t("keys.rotate"), () => rotate(keys.at(-1)).then(draw), "quiet")),
   );
 }
 
@@ -125,21 +117,14 @@ function show(container) {
     "programs",
     openButton(t("programs.add"), () => add().then(draw)),
   );
-  const draw = () =>
-    load(body, async () => {
-      const [services, keys] = await Promise.all([api.get(SERVICES), api.get(KEYS)]);
-      fill(
-        body,
-        el("p", { class: "note", text: t("programs.hint") }),
-        el(
-          "div",
-          { class: "panels" },
-          services.items.map((each) => serviceCard(each, draw)),
-          keysCard(keys.signing_keys, draw),
-        ),
-      );
-    });
-  draw();
+  const draw = loadInto(body, async (redraw) => {
+    const [services, keys] = await Promise.all([api.get(SERVICES), api.get(KEYS)]);
+    const cards = services.items.map((each) => serviceCard(each, redraw));
+    return [
+      noteLine(t("programs.hint")),
+      el("div", { class: "panels" }, cards, keysCard(keys.signing_keys, redraw)),
+    ];
+  });
 }
 
 export default { path: "admin/programs", show };

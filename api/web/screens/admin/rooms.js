@@ -1,8 +1,9 @@
 // Admin forms for meeting rooms: the kind and capacity fields of a seat, and the tab with the room rules.
 
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, el, fill, noteLine } from "../../lib/dom.js";
+import { changedOf, field, settings, t, whenChanged } from "../../lib/forms.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
-import { changedOf, field, save, settings, t, whenChanged } from "./common.js";
+import { save } from "./common.js";
 import { MAX_CAPACITY } from "./facts.js";
 import { limitFields } from "./limits.js";
 import { numberSetting, UNITS } from "./sentences.js";
@@ -64,6 +65,6 @@ export default function roomRules(body, held, redraw) {
     };
     return save(held, { body: patch, title: t("tab.rooms") }, redraw);
   };
-  const hint = el("p", { class: "note", text: t("roomRulesHint") });
+  const hint = noteLine(t("roomRulesHint"));
   fill(body, settings([hint, el("div", {}, gap.node, limits.common, limits.rare)], store));
 }

@@ -1,12 +1,13 @@
 // A space's Rules tab: limits, check-in, zones, groups and day parts, in one form with a single Save button.
 
 import { errorMessage, ValidationError } from "../../lib/components.js";
-import { el, fill, find } from "../../lib/dom.js";
+import { el, fill, find, noteLine, stack } from "../../lib/dom.js";
 import { mergedBy } from "../../lib/edits.js";
+import { changedOf, clockInput, clockOf, endClockOf, field, folded, settings, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { button, toast } from "../../lib/ui.js";
-import { change, changedOf, clockInput, clockOf, endClockOf, field, folded, settings, t } from "./common.js";
+import { change } from "./common.js";
 import { groupLimits, zoneRules } from "./exceptions.js";
 import { MAX_DAY_PARTS, MAX_GRACE_MINUTES } from "./facts.js";
 import { limitFields } from "./limits.js";
@@ -16,7 +17,7 @@ const CHECK_IN = { units: UNITS.time, usual: 15, max: MAX_GRACE_MINUTES };
 
 /** Build the editor for day parts: named time ranges, such as "Morning", that users can book as a unit. */
 function dayParts(known) {
-  const list = el("div", { class: "stack" });
+  const list = stack();
   const count = () => {
     more.disabled = list.children.length >= MAX_DAY_PARTS;
   };
@@ -52,7 +53,7 @@ function dayParts(known) {
       if (ends <= starts) throw new ValidationError(t("endsTooEarly", { name }));
       return { name, starts, ends };
     });
-  const hint = el("p", { class: "note", text: t("dayPartsHint") });
+  const hint = noteLine(t("dayPartsHint"));
   return { node: folded(t("dayParts"), [hint, list, el("div", {}, more)], known.length > 0), read };
 }
 
@@ -113,7 +114,7 @@ export default async function rules(body, held, redraw) {
     return redraw();
   };
   const content = [
-    el("p", { class: "note", text: t("rulesHint") }),
+    noteLine(t("rulesHint")),
     el(
       "div",
       { on: { change: ofGroups.refresh } },

@@ -1,7 +1,8 @@
 // A space's desks tab: a searchable list with multi-select. Its dialogs are in seat_forms.js.
 
 import { chip } from "../../lib/components.js";
-import { el, fill, icon } from "../../lib/dom.js";
+import { controlRow, el, fill, icon } from "../../lib/dom.js";
+import { folded, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
@@ -11,7 +12,7 @@ import { dataTable, tableRow } from "../../lib/table.js";
 import { momentName } from "../../lib/time.js";
 import { button, empty, openButton } from "../../lib/ui.js";
 import { pathOf as assignmentsPath, termsText } from "../mine/assignments.js";
-import { attributesText, folded, href, importLink, seatsText, t } from "./common.js";
+import { attributesText, href, importLink, seatsText } from "./common.js";
 import { seatFields } from "./fields.js";
 import { add, edit, outages, remove, restore } from "./seat_forms.js";
 
@@ -81,9 +82,7 @@ function list(held, assignments, redraw) {
     "div",
     { class: "card bar seat-bar", hidden: true },
     count,
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       openButton(t("edit"), () => edit(held, selected(), redraw)),
       removal,
     ),

@@ -3,13 +3,14 @@
 import { submitting } from "../../lib/dialog.js";
 import { choice, el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
+import { field, t } from "../../lib/forms.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { allPages } from "../../lib/pages.js";
 import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { button } from "../../lib/ui.js";
 import { isGeneratedId, recordList } from "../account/security_log.js";
-import { field, frame, href, t } from "./common.js";
+import { frame, href } from "./common.js";
 
 const PATH = "/api/v1/admin/security-log";
 const KINDS = ["not-me", "log-in-failed", "logged-in", "registered", "password-recovered", "token-made"];

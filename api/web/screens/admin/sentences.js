@@ -1,7 +1,7 @@
 // Form controls for a setting: a switch plus a sentence with a number field, such as "At most [20] [hours] a week".
 
-import { choice, el } from "../../lib/dom.js";
-import { t } from "../../lib/forms.js";
+import { choiceOf, el, noteLine } from "../../lib/dom.js";
+import { check, t } from "../../lib/forms.js";
 import { locale, translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 
@@ -44,9 +44,9 @@ function row(name, isOn, detail, hint) {
   const node = el(
     "div",
     { class: "admin-rule", data: { rule: name } },
-    el("label", { class: "check" }, input, el("span", { text: t(`rule.${name}`) })),
+    check(t(`rule.${name}`), input),
     detail,
-    hint && el("p", { class: "note", text: hint }),
+    hint && noteLine(hint),
   );
   return { input, node };
 }
@@ -71,11 +71,10 @@ export function numberSetting(name, stored, { units, usual, max = MAX_STORED, st
     "aria-label": `${title}: ${translate("passes.amount")}`,
   });
   const names = Object.keys(units);
-  const unit = choice(
-    names.map((each) => [each, ""]),
-    chosen,
-    { name: `${name}_unit`, "aria-label": `${title}: ${t("fieldUnit")}` },
-  );
+  const unit = choiceOf(names, () => "", chosen, {
+    name: `${name}_unit`,
+    "aria-label": `${title}: ${t("fieldUnit")}`,
+  });
   const onlyUnit = el("span");
   const [before, after] = t(`rule.${name}.sentence`, { value: GAP }).split(GAP);
   const fields = el("span", { class: "admin-amount" }, number, names.length > 1 ? unit : onlyUnit);

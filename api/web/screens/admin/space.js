@@ -3,22 +3,11 @@
 
 import { load } from "../../lib/components.js";
 import { mayLeave } from "../../lib/dialog.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choiceOf, controlRow, el, fill } from "../../lib/dom.js";
+import { changedOf, field, folded, settings, t } from "../../lib/forms.js";
 import { durationName } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
-import {
-  changedOf,
-  field,
-  folded,
-  frame,
-  href,
-  nestLinks,
-  readSpace,
-  save,
-  section,
-  settings,
-  t,
-} from "./common.js";
+import { frame, href, nestLinks, readSpace, save, section } from "./common.js";
 import days from "./days.js";
 import hours from "./hours.js";
 import plan from "./plan.js";
@@ -51,11 +40,7 @@ function general(body, held, redraw) {
       zone.node,
       field(
         t("slot"),
-        choice(
-          slots.map((each) => [String(each), durationName(each)]),
-          String(space.slot_minutes),
-          { name: "slot" },
-        ),
+        choiceOf(slots, (minutes) => durationName(minutes), space.slot_minutes, { name: "slot" }),
         t("slotHint"),
       ),
       folded(
@@ -102,7 +87,7 @@ function general(body, held, redraw) {
       t(words),
       "admin-form",
       el("p", { text: t(`${words}Hint`) }),
-      el("div", { class: "row" }, button(t(words), retire, retired ? "main" : "danger")),
+      controlRow(button(t(words), retire, retired ? "main" : "danger")),
     ),
     held.deletable && deletionCard(held),
   );

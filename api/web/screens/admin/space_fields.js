@@ -3,13 +3,14 @@
 
 import { clusterNow } from "../../lib/clock.js";
 import { ValidationError } from "../../lib/components.js";
-import { choice, el, find } from "../../lib/dom.js";
+import { choice, el, find, noteLine } from "../../lib/dom.js";
 import { WEEKDAYS } from "../../lib/facts.js";
+import { changedOf, clockInput, clockOf, endClockOf, field, t } from "../../lib/forms.js";
 import { locale, translate } from "../../lib/i18n.js";
 import { minutesOf, weekdayPicker } from "../../lib/pickers.js";
 import { api } from "../../lib/requests.js";
 import { localText, timeName, zoneHere } from "../../lib/time.js";
-import { change, changedOf, clockInput, clockOf, endClockOf, field, readSpace, t } from "./common.js";
+import { change, readSpace } from "./common.js";
 
 const WHOLE_DAY = "day";
 const SUGGESTED = "suggested";
@@ -188,7 +189,7 @@ export function hoursFields(draft) {
         field(t("closes"), closes),
         field(t("slot"), slot),
       ),
-      chosen === SUGGESTED && el("p", { class: "note", text: t("setup.suggestedSlotHint") }),
+      chosen === SUGGESTED && noteLine(t("setup.suggestedSlotHint")),
     ],
     read,
     check() {

@@ -2,13 +2,14 @@
 
 import { load } from "../../lib/components.js";
 import { confirmDialog, stillWanted } from "../../lib/dialog.js";
-import { el, fill } from "../../lib/dom.js";
+import { controlRow, el, fill, noteLine } from "../../lib/dom.js";
+import { folded, form, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { adminPath, api, filled } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { button, openButton, toast } from "../../lib/ui.js";
 import { failureWarnings, readFailures } from "../cluster/failures.js";
-import { change, folded, form, frame, hoursText, href, readSpace, seatsText, section, t } from "./common.js";
+import { change, frame, hoursText, href, readSpace, seatsText, section } from "./common.js";
 import { FIRST_LIMITS } from "./facts.js";
 import { readSettings } from "./organisation.js";
 import { matchSeats, placeFields } from "./places.js";
@@ -27,7 +28,7 @@ async function saleQuestion() {
   const model = (own.find(({ space }) => space.policy.passes_required) ?? own[0])?.space;
   if (!isCoworking(settings) && !model?.policy.passes_required) return null;
   const { node, read } = saleField(model ? saleOf(model.policy) : "hours");
-  if (model) node.append(el("p", { class: "note", text: t("newSpaceSale", { name: model.name }) }));
+  if (model) node.append(noteLine(t("newSpaceSale", { name: model.name })));
   const horizonOf = (policy) => filled({ horizon_days: policy?.horizon_days });
   const ofRooms = model?.room_policy?.horizon_days && { room_policy: horizonOf(model.room_policy) };
   const save = (held) =>
@@ -78,7 +79,7 @@ export function deletionCard(held) {
     t("deleteSpace"),
     "admin-form",
     el("p", { text: t("deleteSpaceHint") }),
-    el("div", { class: "row" }, button(t("deleteSpace"), remove, "danger")),
+    controlRow(button(t("deleteSpace"), remove, "danger")),
   );
   return node;
 }
@@ -91,7 +92,7 @@ function card({ space, retired }) {
     { class: `card${retired ? " past" : ""}`, data: { space: space.id } },
     el("h2", {}, el("a", { href: href("space", { id: space.id }), text: space.name })),
     el("p", { text: seatsText(space.seats) }),
-    el("p", { class: "note", text: `${hours} · ${space.timezone} · ID ${space.id}` }),
+    noteLine(`${hours} · ${space.timezone} · ID ${space.id}`),
     retired && el("p", {}, el("a", { href: href("reports", { space: space.id }), text: t("reports") })),
   );
 }

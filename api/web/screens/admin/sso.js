@@ -3,16 +3,9 @@
 
 import { load, ValidationError } from "../../lib/components.js";
 import { mayLeave, stillWanted } from "../../lib/dialog.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, choiceOf, controlRow, el, fill, noteLine, optionsByName } from "../../lib/dom.js";
 import { merged, readFresh, rebased } from "../../lib/edits.js";
-import { translate } from "../../lib/i18n.js";
-import { numberInput, parseNumber } from "../../lib/number_input.js";
-import { api } from "../../lib/requests.js";
-import { hash } from "../../lib/route.js";
-import { nearMoment } from "../../lib/time.js";
-import { button, toast } from "../../lib/ui.js";
 import {
-  adminList,
   check,
   confirmForm,
   exactInput,
@@ -20,12 +13,16 @@ import {
   fieldset,
   folded,
   form,
-  frame,
-  readGroups,
-  section,
   settings,
   t,
-} from "./common.js";
+} from "../../lib/forms.js";
+import { translate } from "../../lib/i18n.js";
+import { numberInput, parseNumber } from "../../lib/number_input.js";
+import { api } from "../../lib/requests.js";
+import { hash } from "../../lib/route.js";
+import { nearMoment } from "../../lib/time.js";
+import { button, toast } from "../../lib/ui.js";
+import { adminList, frame, readGroups, section } from "./common.js";
 import { FIRST_LOG_INS } from "./facts.js";
 import { beginTest, testResult } from "./sso_test.js";
 
@@ -55,7 +52,7 @@ const input = (name, value, more = {}) => exactInput(name, { value, required: fa
 /** Build the provider preset dropdown. Choosing a preset fills in the other fields of the form. */
 function presetField(presets) {
   const hint = el("small", { "aria-live": "polite" });
-  const select = choice([["", t("sso.preset.other")], ...presets.map(({ id, name }) => [id, name])], "");
+  const select = choice([["", t("sso.preset.other")], ...optionsByName(presets)], "");
   let before = { id: "", name: "", issuer: "" };
   select.addEventListener("change", () => {
     const preset = presets.find(({ id }) => id === select.value) ?? { ...NEW, id: "", name: "", issuer: "" };
@@ -108,11 +105,7 @@ async function edit(now, presets = []) {
       ),
       field(
         t("sso.first_login"),
-        choice(
-          FIRST_LOG_INS.map((each) => [each, t(`sso.${each}`)]),
-          now.first_login,
-          { name: "first_login" },
-        ),
+        choiceOf(FIRST_LOG_INS, (each) => t(`sso.${each}`), now.first_login, { name: "first_login" }),
       ),
       line("required_group"),
       line("admin_group"),
@@ -163,13 +156,11 @@ function providerCard(each, act, warning) {
     each.secret === "lost" && el("p", { class: "bad", text: t("sso.lost") }),
     warning && el("p", { class: "bad", role: "alert", text: t("sso.unchecked") }),
     warning && el("p", { class: "admin-answer", text: warning }),
-    el("p", { class: "note", text: t("sso.addresses") }),
+    noteLine(t("sso.addresses")),
     Object.entries(ADDRESSES).map(([name, label]) =>
       field(label, input(name, each[name], { readonly: true })),
     ),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       button(t("sso.test"), async () => (await mayLeave()) && beginTest(each)),
       act(t("edit"), () => edit(each)),
       act(t("removeSink"), remove),
@@ -223,9 +214,7 @@ function applicantRow(each, act) {
     el("b", { text: each.display_name || each.login }),
     el("span", { class: "note", text: who }),
     holder && el("span", { text: holder }),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       isImported &&
         act(t("sso.approveAs", { login: account.login }), () => admit(account.login, true), "main"),
       act(isImported ? t("sso.otherAccount") : translate("desk.do.approve"), approve),

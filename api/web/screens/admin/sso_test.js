@@ -3,11 +3,12 @@
 
 import { BASE_PATH } from "../../lib/base_path.js";
 import { load } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { controlRow, el, fill, noteLine } from "../../lib/dom.js";
+import { folded, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { button } from "../../lib/ui.js";
-import { folded, readGroups, section, t } from "./common.js";
+import { readGroups, section } from "./common.js";
 
 const PATH = "/api/v1/admin/sso";
 
@@ -63,20 +64,11 @@ export function testResult(code) {
       ),
       report.error && el("p", { class: "admin-answer", text: report.error }),
       report.account && accountFacts(report.account, groups),
-      report.notes.map((each) => el("p", { class: "note", text: t(`sso.test.${each}`) })),
+      report.notes.map((each) => noteLine(t(`sso.test.${each}`))),
       claimList(t("sso.test.idToken"), report.id_token, true),
       claimList(t("sso.test.userinfo"), report.userinfo, false),
-      el(
-        "div",
-        { class: "row" },
-        button(t("sso.test.again"), () => beginTest({ id: report.provider })),
-      ),
+      controlRow(button(t("sso.test.again"), () => beginTest({ id: report.provider }))),
     );
   });
-  return section(
-    t("sso.test.title"),
-    "admin-form admin-report",
-    el("p", { class: "note", text: t("sso.test.hint") }),
-    body,
-  );
+  return section(t("sso.test.title"), "admin-form admin-report", noteLine(t("sso.test.hint")), body);
 }

@@ -1,12 +1,13 @@
 // The file picker for imports, with a report of how the server parsed the file and controls to correct the parsing.
 
 import { ValidationError } from "../../lib/components.js";
-import { choice, el } from "../../lib/dom.js";
+import { choice, el, optionsByName } from "../../lib/dom.js";
 import { field, folded, t } from "../../lib/forms.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { labelOf, spaceName, spaces } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
+import { adminRow } from "./common.js";
 import { DATE_FIELDS, DATE_ORDERS, ENCODINGS, MAX_FILE_BYTES, MAX_MAPPED_COLUMNS } from "./facts.js";
 
 const ACCEPTED = ".csv,.tsv,.txt,.xls,.xlsx,text/csv";
@@ -89,7 +90,7 @@ export class TableFile {
   /** Read the names of the groups and seats, which a preview gives by their IDs. */
   async readNames() {
     const [groups] = await Promise.all([api.get("/api/v1/admin/groups"), spaces()]);
-    this.groupNames = new Map(groups.items.map(({ id, name }) => [id, name]));
+    this.groupNames = new Map(optionsByName(groups.items));
   }
 
   /**
@@ -275,12 +276,7 @@ function lineList(lines, label) {
     "ul",
     { class: "admin-list table-lines", tabindex: 0, "aria-label": label },
     lines.map((each) =>
-      el(
-        "li",
-        { data: { code: each.code } },
-        el("b", { text: placeOf(each) }),
-        el("span", { text: lineText(each) }),
-      ),
+      adminRow({ code: each.code }, placeOf(each), "", el("span", { text: lineText(each) })),
     ),
   );
 }

@@ -1,19 +1,21 @@
 // The admin screen that imports and exports tables, such as people, seats and bookings.
 
-import { load } from "../../lib/components.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { loadInto } from "../../lib/components.js";
+import { choice, choiceOf, controlRow, el } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
+import { field, t, whenChanged } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOptions } from "../../lib/names.js";
 import { dateInput } from "../../lib/pickers.js";
 import { button } from "../../lib/ui.js";
 import { statusOptions } from "../history/index.js";
-import { field, frame, readSpaces, section, spaceChoices, t, whenChanged } from "./common.js";
+import { frame, readSpaces, section, spaceChoices } from "./common.js";
 import { importForm } from "./import_form.js";
 
 function exporting(spaces) {
-  const what = choice(
-    ["people", "seats", "bookings", "assignments", "closures"].map((each) => [each, t(`table.${each}`)]),
+  const what = choiceOf(
+    ["people", "seats", "bookings", "assignments", "closures"],
+    (each) => t(`table.${each}`),
     "bookings",
   );
   const space = choice([["", t("all")], ...spaces], "", { name: "space_id" });
@@ -43,9 +45,7 @@ function exporting(spaces) {
     t("export"),
     "table-report",
     el("div", { class: "row filters" }, field(t("table"), what), spaceField, ofBookings),
-    el(
-      "div",
-      { class: "row" },
+    controlRow(
       button(t("saveWorkbook"), () => save("xlsx"), "main"),
       button(translate("history.csv"), () => save("csv")),
     ),
@@ -55,12 +55,11 @@ function exporting(spaces) {
 export default {
   path: "admin/tables",
   show(container, { what }) {
-    const body = frame(container, "tables");
-    load(body, async () => {
+    loadInto(frame(container, "tables"), async () => {
       const items = await readSpaces();
       // Include retired spaces, because their booking history can still be exported.
       const spaces = nameOptions(items.map(({ space }) => [space.id, space.name]));
-      fill(body, importForm({ spaces: spaceChoices(items), kind: what }), exporting(spaces));
+      return [importForm({ spaces: spaceChoices(items), kind: what }), exporting(spaces)];
     });
   },
 };

@@ -1,13 +1,13 @@
 // The dialogs that hand one account's bookings, fixed desks, passes and groups over to another account.
 
-import { el } from "../../lib/dom.js";
+import { el, noteLine } from "../../lib/dom.js";
+import { check, field, form, t } from "../../lib/forms.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { spaceName } from "../../lib/spaces.js";
 import { dayName } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
-import { check, field, form, t } from "./common.js";
 
 const COUNTS = [
   "bookings",
@@ -78,7 +78,7 @@ export async function transfer(who) {
       ...preview.clashes.map((clash) => el("p", { class: "warn", text: clashText(preview.to, clash) })),
       kept.length > 0 && el("p", { text: t("transfer.kept", { name: nameOf(who) }) }),
       kept.length > 0 && el("ul", { data: { part: "kept" } }, kept),
-      preview.kept.fixed_desks > 0 && el("p", { class: "note", text: t("transfer.deskAlone") }),
+      preview.kept.fixed_desks > 0 && noteLine(t("transfer.deskAlone")),
     ],
     send: t("transfer.send"),
     danger: true,

@@ -1,6 +1,6 @@
 // The texts of the cluster screen: the verdict, expiring certificates, the facts beside it, and the recent events.
 
-import { el, fill, icon, refill } from "../../lib/dom.js";
+import { el, fill, icon, quietLine, refill } from "../../lib/dom.js";
 import { AUTHORITY_SETTING, NEW_AUTHORITY_PAGE, RENEWAL_PAGE } from "../../lib/facts.js";
 import { language, translate } from "../../lib/i18n.js";
 import { localMoment, localText, timeName, zoneHere, zoneName } from "../../lib/time.js";
@@ -18,7 +18,7 @@ export function drawHealth(box, state, text) {
   fill(
     box,
     el("p", {}, icon(state === "healthy" ? "check" : "warning"), el("strong", { text: title })),
-    el("p", { class: "quiet", text }),
+    quietLine(text),
   );
 }
 
@@ -136,7 +136,7 @@ export function drawSightings(box, { node_id: id, items }) {
   const zone = zoneHere();
   const hint = translate("cluster.seenHint", { id, zone: zoneName(zone, localText(Date.now(), zone)) });
   const rows = items.slice(0, SHOWN_SIGHTINGS).map((sighting) => sightingRow(sighting, zone));
-  fill(box, el("p", { class: "quiet", text: hint }), el("ol", { class: "sightings plain" }, ...rows));
+  fill(box, quietLine(hint), el("ol", { class: "sightings plain" }, ...rows));
 }
 
 function sightingRow({ at, kind, member_id: id }, zone) {

@@ -2,7 +2,7 @@
 
 import { load } from "../../lib/components.js";
 import { dialog, stillWanted } from "../../lib/dialog.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, controlRow, el, fill, quietLine, stack } from "../../lib/dom.js";
 import { WEEKDAYS } from "../../lib/facts.js";
 import { field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -36,7 +36,7 @@ export async function openAssignments(view) {
       el("span", { text: termsText(each) }),
       each.outage && el("span", { class: "problem", text: outageText(each.outage) }),
       releasedList(each, redraw),
-      el("div", { class: "row" }, assignmentActions(() => each, redraw).map(action)),
+      controlRow(assignmentActions(() => each, redraw).map(action)),
     );
   async function draw() {
     const { items } = await api.get(pathOf({ space_id: view.space.id }));
@@ -49,7 +49,7 @@ export async function openAssignments(view) {
         act: () => assign(view).finally(redraw),
         kind: "main",
       }),
-      items.length ? el("ul", {}, items.map(row)) : el("p", { class: "quiet", text: words("none") }),
+      items.length ? el("ul", {}, items.map(row)) : quietLine(words("none")),
     );
   }
   await redraw();
@@ -113,9 +113,7 @@ export async function assign({ space, date }, person = null) {
       who.node,
       field(translate("book.seat"), seat),
       warnings,
-      el(
-        "div",
-        { class: "stack" },
+      stack(
         field(translate("mine.awayFrom"), from),
         field(translate("mine.awayTo"), until, words("noEndHint")),
       ),

@@ -3,7 +3,7 @@
 import { clusterNow } from "../../lib/clock.js";
 import { acts, load } from "../../lib/components.js";
 import { confirmDialog, dialog, stillWanted } from "../../lib/dialog.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, el, fill, quietLine } from "../../lib/dom.js";
 import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -60,8 +60,7 @@ async function draw(body, plans) {
     if (ahead.length) series.push(seriesRow(plans, { id, rrule }, ahead));
   }
   const entries = waitlist.items.filter((each) => isHere(each) && each.status !== "promoted");
-  const list = (rows) =>
-    rows.length ? el("ul", {}, rows) : el("p", { class: "quiet", text: words("none") });
+  const list = (rows) => (rows.length ? el("ul", {}, rows) : quietLine(words("none")));
   fill(
     body,
     el("h3", { text: words("series") }),

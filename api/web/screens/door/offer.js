@@ -1,7 +1,7 @@
 // The part of a seat's page that books the seat for today. It opens on about an hour from now, so one tap takes a free seat.
 
 import { clusterNow } from "../../lib/clock.js";
-import { el, setText } from "../../lib/dom.js";
+import { el, setText, stack } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { endName } from "../../lib/time.js";
@@ -46,7 +46,7 @@ export class SeatOffer {
       },
     });
     this.summary = summaryLines(this.cost);
-    this.node = el("div", { class: "stack" }, this.time.node, this.summary.node, this.warning, this.button);
+    this.node = stack(this.time.node, this.summary.node, this.warning, this.button);
   }
 
   get row() {

@@ -13,7 +13,7 @@ import {
   rowButton,
 } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, el, fill, quietLine, stack } from "../../lib/dom.js";
 import { check, copyField, field, form, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api, spacePath } from "../../lib/requests.js";
@@ -42,14 +42,14 @@ async function show(container) {
     card(
       "kiosks",
       translate("door.kiosks"),
-      el("p", { class: "quiet", text: translate("door.kiosksHint") }),
+      quietLine(translate("door.kiosksHint")),
       kiosks,
       acts(openButton(translate("door.addKiosk"), () => addKiosk(space, reload))),
     ),
     card(
       "qr-codes",
       translate("door.codes"),
-      el("p", { class: "quiet", text: translate("door.codesHint") }),
+      quietLine(translate("door.codesHint")),
       acts(button(translate("door.makeCodes"), () => printCodes(space, sheet), "main")),
     ),
     sheet,
@@ -92,9 +92,7 @@ function openKiosk({ name, link }) {
   dialog({
     title: name,
     content: link
-      ? el(
-          "div",
-          { class: "stack" },
+      ? stack(
           el("p", { text: translate("door.openHint") }),
           qrCode(link),
           copyField(translate("calendar.address"), link.link),

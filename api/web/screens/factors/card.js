@@ -2,7 +2,7 @@
 
 import { acts, item, itemList, loadingCard, riskyButton, rowButton } from "../../lib/components.js";
 import { confirmDialog, dialog, whenClosed } from "../../lib/dialog.js";
-import { byId, clear, el, find } from "../../lib/dom.js";
+import { byId, clear, el, find, quietLine } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { field, form, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -47,11 +47,7 @@ async function content(reload, onAdded) {
       ),
       enrolled && button(translate("factors.renew"), changing(renewCodes)),
     ),
-    !worksHere(host) &&
-      el("p", {
-        class: "quiet",
-        text: translate(host ? "factors.elsewhere" : "problem.no-passkeys", { host }),
-      }),
+    !worksHere(host) && quietLine(translate(host ? "factors.elsewhere" : "problem.no-passkeys", { host })),
   ];
 }
 
@@ -97,7 +93,7 @@ async function enrol(kind, own, onAdded) {
     content: [
       field(translate("factors.name"), name),
       own.password_needed && field(translate("factors.password"), password.field),
-      !own.items.length && el("p", { class: "quiet", text: translate("factors.first") }),
+      !own.items.length && quietLine(translate("factors.first")),
     ],
     work: async () => {
       const setup = await api.post(`${ME}/factor-setup`, { kind, password: password.value() });

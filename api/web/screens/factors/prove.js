@@ -3,7 +3,7 @@
 import { factors } from "../../lib/api.js";
 import { errorLine, reportIn } from "../../lib/components.js";
 import { dialog, submitting, whenClosed } from "../../lib/dialog.js";
-import { byId, clear, el } from "../../lib/dom.js";
+import { byId, clear, el, quietLine } from "../../lib/dom.js";
 import { exactInput, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -62,7 +62,7 @@ async function prove(hint, readOptions, send) {
     field(translate(totp ? "factors.anyCode" : "factors.recoveryCode"), code),
     notice,
     submit,
-    el("p", { class: "quiet", text: translate("factors.lost") }),
+    quietLine(translate("factors.lost")),
   );
   const box = dialog({ title: translate("factors.prove"), content: form, over: true });
   (usable ? byPasskey : code).focus();

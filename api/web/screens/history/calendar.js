@@ -4,7 +4,7 @@
 import { origin } from "../../lib/api.js";
 import { loadingCard, riskyButton } from "../../lib/components.js";
 import { confirmDialog, submitting } from "../../lib/dialog.js";
-import { choice, el, find, setOptions } from "../../lib/dom.js";
+import { choice, controlRow, el, find, optionsByName, quietLine, setOptions } from "../../lib/dom.js";
 import { check, copyField, field, whenChanged } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOptions } from "../../lib/names.js";
@@ -21,7 +21,7 @@ export const calendarCard = () =>
   loadingCard("calendar", async (reload) => {
     const [{ items }, all] = await Promise.all([api.get(PATH), spaces()]);
     return [
-      el("p", { class: "quiet", text: translate("calendar.often") }),
+      quietLine(translate("calendar.often")),
       items.map((each) => row(each, reload)),
       maker(all, items, reload),
     ];
@@ -48,11 +48,8 @@ function row(calendar, reload) {
     el("b", { text: name }),
     calendar.path
       ? copyField(name, origin() + calendar.path, revoke)
-      : el("div", { class: "row" }, translate("calendar.hidden"), revoke),
-    el("p", {
-      class: "quiet",
-      text: translate("calendar.since", { when: localMoment(calendar.created_at) }),
-    }),
+      : controlRow(translate("calendar.hidden"), revoke),
+    quietLine(translate("calendar.since", { when: localMoment(calendar.created_at) })),
   );
 }
 
@@ -62,13 +59,9 @@ function maker(all, items, reload) {
   const names = el("input", { type: "checkbox", name: "names" });
   const where = field(translate("book.seat"), seat);
   const whose = check(translate("calendar.names"), names);
-  const what = choice(
-    [["", translate("mine.title")], ...nameOptions(all.map(({ id, name }) => [id, name]))],
-    "",
-    {
-      name: "space",
-    },
-  );
+  const what = choice([["", translate("mine.title")], ...nameOptions(optionsByName(all))], "", {
+    name: "space",
+  });
   const fit = () => {
     const space = spaceOf(what.value);
     where.hidden = !space;

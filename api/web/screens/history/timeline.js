@@ -6,7 +6,7 @@
 
 import { origins, Problem } from "../../lib/api.js";
 import { chip, loadInto, placeholder } from "../../lib/components.js";
-import { el, fill, withTimes } from "../../lib/dom.js";
+import { el, fill, quietLine, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { nameOf, seesCluster, user } from "../../lib/session.js";
@@ -76,7 +76,7 @@ function receipt(booking, steps) {
     "details",
     { class: "receipt" },
     el("summary", { text: translate("history.receipt") }),
-    el("p", { class: "quiet", text: translate("history.receiptHint") }),
+    quietLine(translate("history.receiptHint")),
     el(
       "p",
       {},

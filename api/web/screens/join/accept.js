@@ -3,7 +3,7 @@
 
 import { keepLanguage } from "../../lib/account_locale.js";
 import { logIn } from "../../lib/accounts.js";
-import { el } from "../../lib/dom.js";
+import { el, quietLine } from "../../lib/dom.js";
 import { field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -19,7 +19,7 @@ export function acceptCard(code, account) {
     "join",
     translate("join.welcome", { name: nameOf(account) }),
     [
-      el("p", { class: "quiet", text: translate(email ? "join.chooseWithEmail" : "join.choose", { email }) }),
+      quietLine(translate(email ? "join.chooseWithEmail" : "join.choose", { email })),
       field(
         translate("app.login"),
         el("input", { name: "username", value: login, readonly: true, autocomplete: "username" }),

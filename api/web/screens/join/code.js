@@ -1,6 +1,6 @@
 // The card that takes the code of an invitation or a password reset, which an email holds if the site has no address.
 
-import { el } from "../../lib/dom.js";
+import { quietLine } from "../../lib/dom.js";
 import { exactInput, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
@@ -9,7 +9,7 @@ import { formCard } from "../account/password.js";
 /** Build the card for the screen `path`, whose link has the code as `parameter`. A whole link is accepted too. */
 export function codeCard(path, parameter) {
   const code = exactInput(parameter);
-  const hint = el("p", { class: "quiet", text: translate(`${path}.byCodeHint`) });
+  const hint = quietLine(translate(`${path}.byCodeHint`));
   return formCard(
     "by-code",
     translate(`${path}.byCode`),

@@ -2,7 +2,7 @@
 
 import { authOptions } from "../../lib/accounts.js";
 import { card, loadInto } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, fill, quietLine, stack } from "../../lib/dom.js";
 import { MAX_ADDRESS } from "../../lib/facts.js";
 import { exactInput, field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -20,10 +20,7 @@ function resetRequestCard() {
   const made = formCard(
     "reset",
     translate("app.forgot"),
-    [
-      el("p", { class: "quiet", text: translate("reset.askHint") }),
-      field(translate("app.loginOrEmail"), login),
-    ],
+    [quietLine(translate("reset.askHint")), field(translate("app.loginOrEmail"), login)],
     translate("join.send"),
     async () => {
       await api.post(PATH, { login: login.value }, { signed: false });
@@ -44,12 +41,7 @@ async function offerLink() {
 
 /** Build the notice about a link that is no longer valid, and the way to get another. */
 const offerAnother = async (problem) =>
-  el(
-    "div",
-    { class: "stack" },
-    el("p", { class: "bad", role: "alert", text: problemText(problem) }),
-    await offerLink(),
-  );
+  stack(el("p", { class: "bad", role: "alert", text: problemText(problem) }), await offerLink());
 
 /** Build the form for the new password, unless the link is known to be dead. */
 async function openLink(code, body) {
@@ -62,7 +54,7 @@ function chooseCard(code, body) {
   return formCard(
     "reset",
     translate("account.newPassword"),
-    [el("p", { class: "quiet", text: translate("reset.ends") }), password.node],
+    [quietLine(translate("reset.ends")), password.node],
     translate("account.change"),
     async () => {
       try {

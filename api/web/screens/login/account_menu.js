@@ -2,7 +2,7 @@
 
 import { logOut } from "../../lib/accounts.js";
 import { mayLeave, menu } from "../../lib/dialog.js";
-import { el, fill, icon } from "../../lib/dom.js";
+import { el, fill, icon, quietLine } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
 import { busy, toast } from "../../lib/ui.js";
@@ -32,14 +32,7 @@ export function accountMenu(entries, themeButton) {
     icon("logout"),
     translate("app.logOut"),
   );
-  const panel = el(
-    "div",
-    { class: "card panel" },
-    el("p", { class: "quiet", text: user().login }),
-    own,
-    themeButton,
-    out,
-  );
+  const panel = el("div", { class: "card panel" }, quietLine(user().login), own, themeButton, out);
   const link = ([view, kind, drawing]) =>
     el("a", { class: `button quiet ${kind}`, href: `#/${view.path}` }, icon(drawing), translate(view.title));
   return menu(button, panel, { onOpen: () => fill(own, entries().map(link)) });

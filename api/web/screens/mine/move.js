@@ -8,7 +8,7 @@
 import { translateForOwner } from "../../lib/acting.js";
 import { placeholder } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
-import { arrange, el, fill, find, setOptions, withTimes } from "../../lib/dom.js";
+import { arrange, el, fill, find, quietLine, setOptions, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { api, bookingPath, seriesPath } from "../../lib/requests.js";
@@ -188,7 +188,7 @@ function drawChoices(form) {
   const { hours } = form;
   if (!hours) {
     const text = day.slots.length ? translate("book.day-over") : closedText(space, day.date);
-    fill(form.choices, el("p", { class: "quiet", text }));
+    fill(form.choices, quietLine(text));
     return;
   }
   const isRefused = (first, last) => Boolean(refusalAt(form, first, last));

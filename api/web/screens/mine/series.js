@@ -2,7 +2,7 @@
 
 import { ValidationError } from "../../lib/components.js";
 import { confirmDialog, stillWanted } from "../../lib/dialog.js";
-import { choice, el, findAll, withTimes } from "../../lib/dom.js";
+import { choice, el, findAll, stack, withTimes } from "../../lib/dom.js";
 import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -75,7 +75,7 @@ export async function previewSeries(path, body, spaceId, isChosen) {
       title: translate("series.preview"),
       confirm: translate(items[0].booking_id ? "mine.move" : "book.confirm"),
       refuse: translate("admin.back"),
-      content: titled || invited ? el("div", { class: "stack" }, titled, invited, list) : list,
+      content: titled || invited ? stack(titled, invited, list) : list,
     },
   );
   list.querySelector("[data-state=taken]")?.scrollIntoView({ block: "nearest" });

@@ -1,7 +1,7 @@
 // The screen for the user's passes: their balances and the ledger of transactions.
 
 import { linkButton, pageHead, placeholder } from "../../lib/components.js";
-import { el, refill } from "../../lib/dom.js";
+import { el, quietLine, refill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -36,7 +36,7 @@ function show(container) {
         ? balanceTable(mine.balances.map((balance) => balanceRow(balance, false)))
         : !limits.length && empty(translate("passes.none"), book),
       space?.contact && el("p", { text: contactText(space) }),
-      mine.balances.length > 0 && el("p", { class: "quiet", text: howText(mine.balances) }),
+      mine.balances.length > 0 && quietLine(howText(mine.balances)),
       mine.ledger.length > 0 && ledgerSection(PATH, mine, "ledger", false),
     );
   };

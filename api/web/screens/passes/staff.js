@@ -2,7 +2,7 @@
 
 import { linkButton, pageHead } from "../../lib/components.js";
 import { stillWanted } from "../../lib/dialog.js";
-import { choice, el, fill } from "../../lib/dom.js";
+import { choice, controlRow, el, fill } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -166,12 +166,7 @@ function show(container, { user_id: userId }) {
     balances = [];
     fill(
       body,
-      filter.user_id &&
-        el(
-          "div",
-          { class: "row" },
-          button(translate("passes.everybody"), () => only({})),
-        ),
+      filter.user_id && controlRow(button(translate("passes.everybody"), () => only({}))),
       held.items.length
         ? pagedSection(
             translate("passes.balances"),
@@ -183,9 +178,7 @@ function show(container, { user_id: userId }) {
         : noBalances(filter, isSelling),
       ledger.items.length > 0 && [
         ledgerSection(paths[1], ledger, "items", true),
-        el(
-          "div",
-          { class: "row" },
+        controlRow(
           button(translate("passes.saveLedger"), () =>
             saveExport(`${ALL}/ledger`, filter, "passes-ledger", "xlsx"),
           ),

@@ -3,7 +3,7 @@
 import { actingFor } from "../../lib/acting.js";
 import { clusterNow } from "../../lib/clock.js";
 import { acts, item, itemList, load, rowButton } from "../../lib/components.js";
-import { el, fill, refill, withTimes } from "../../lib/dom.js";
+import { el, fill, quietLine, refill, withTimes } from "../../lib/dom.js";
 import { field } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { api, filled } from "../../lib/requests.js";
@@ -136,7 +136,7 @@ export class RoomSearch {
     this.drawTime();
     this.turn += 1;
     const { turn, day } = this;
-    const note = (...texts) => el("p", { class: "quiet", text: texts.filter(Boolean).join(" ") });
+    const note = (...texts) => quietLine(texts.filter(Boolean).join(" "));
     return load(this.results, async () => {
       const query = this.query();
       const capacity = Math.max(...day.rows.map(({ seat }) => seat.capacity));

@@ -4,7 +4,7 @@
 // The week is for a member with a habit, a fixed desk or a team. Anyone else gets only a check-in that is due.
 
 import { clusterNow, onClock } from "../../lib/clock.js";
-import { arrange, clear, el, fill, find, refill } from "../../lib/dom.js";
+import { arrange, clear, el, fill, find, quietLine, refill } from "../../lib/dom.js";
 import { follow, onHiding } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -267,7 +267,7 @@ export class Week {
       data: { name: "later" },
     });
     const lastDay = !this.whom && user()?.last_day;
-    const remark = (text) => el("p", { class: "quiet", text });
+    const remark = (text) => quietLine(text);
     refill(
       this.foot,
       this.inputs,

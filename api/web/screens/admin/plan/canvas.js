@@ -1,11 +1,11 @@
 // The plan editor's SVG canvas. It renders a draft and updates only the desks that changed.
 
 import { clear, fill, svg } from "../../../lib/dom.js";
+import { t } from "../../../lib/forms.js";
 import { translate } from "../../../lib/i18n.js";
 import { drawDesk, hasChair, transformOf } from "../../../lib/plan/desk.js";
 import { boundsOf, centreOf, pictureBox, usualSide } from "../../../lib/plan/geometry.js";
 import { Viewport } from "../../../lib/plan/viewport.js";
-import { t } from "../common.js";
 import { frameOf, rectOf } from "./shapes.js";
 
 const EMPTY = [22, 12]; // width and height of an empty plan, measured in typical desks

@@ -1,12 +1,12 @@
 // The plan editor's buttons, fields and keyboard shortcuts. They offer an alternative to every pointer gesture.
 
 import { el, fill, iconOf } from "../../../lib/dom.js";
+import { field, t } from "../../../lib/forms.js";
 import { ICONS } from "../../../lib/icons.js";
 import { numberInput, parseNumber } from "../../../lib/number_input.js";
 import { boundsOf, centreOf } from "../../../lib/plan/geometry.js";
 import { button } from "../../../lib/ui.js";
 import { ARROWS } from "../../rooms/timeline.js";
-import { field, t } from "../common.js";
 import { aligned, centredOn, distributed, freePlaces, moved, turned } from "./shapes.js";
 
 const TURN = 45; // degrees per press of the rotate key or button

@@ -3,10 +3,11 @@
 
 import { SITE } from "../../../lib/base_path.js";
 import { linkButton } from "../../../lib/components.js";
-import { el, icon } from "../../../lib/dom.js";
+import { el, icon, noteLine } from "../../../lib/dom.js";
+import { t } from "../../../lib/forms.js";
 import { api } from "../../../lib/requests.js";
 import { hash } from "../../../lib/route.js";
-import { href, t } from "../common.js";
+import { href } from "../common.js";
 import { SMTP_EXAMPLE } from "../mails.js";
 
 const FOLDED = "checklist-folded";
@@ -61,7 +62,7 @@ function item({ name, done, link = "", code = "", needsAddress = false }) {
     "li",
     { data: { task: name, done } },
     mark,
-    el("div", {}, title, !done && [el("p", { class: "note", text: t(`task.${name}.why`) }), how]),
+    el("div", {}, title, !done && [noteLine(t(`task.${name}.why`)), how]),
     !done &&
       link !== "" &&
       el("a", {

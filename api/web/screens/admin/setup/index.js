@@ -5,13 +5,14 @@
 
 import { errorLine, linkButton, load, reportIn } from "../../../lib/components.js";
 import { mayLeave, submitting } from "../../../lib/dialog.js";
-import { el, fill, icon } from "../../../lib/dom.js";
+import { controlRow, el, fill, icon } from "../../../lib/dom.js";
+import { t } from "../../../lib/forms.js";
 import { translate } from "../../../lib/i18n.js";
 import { api } from "../../../lib/requests.js";
 import { hash, note } from "../../../lib/route.js";
 import { button } from "../../../lib/ui.js";
 import { guard, guardFields } from "../../../lib/unsaved.js";
-import { href, readSpace, seatsText, t } from "../common.js";
+import { href, readSpace, seatsText } from "../common.js";
 import { readSettings } from "../organisation.js";
 import { draftOf, newDraft } from "../space_fields.js";
 import { checklistCard, hasPlan, readProgress } from "./checklist.js";
@@ -103,9 +104,7 @@ async function finished({ held, settings }) {
       el("h1", { tabindex: -1, text: worded(settings, "setup.ready") }),
       el("p", { class: "setup-lead", text: `${name} · ${seatsText(seats)}` }),
       policy.passes_required && el("p", { text: t("setup.needsPass") }),
-      el(
-        "div",
-        { class: "row" },
+      controlRow(
         linkButton(translate("mine.book"), hash("book", { space: id }), "main"),
         policy.passes_required && linkButton(translate("passes.title"), hash("desk/passes")),
         linkButton(worded(settings, "setup.openSettings"), href("space", { id })),

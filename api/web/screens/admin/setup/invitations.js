@@ -2,17 +2,25 @@
 
 import { SITE } from "../../../lib/base_path.js";
 import { confirmDialog } from "../../../lib/dialog.js";
-import { el, fill, icon } from "../../../lib/dom.js";
+import { el, fill, icon, noteLine, stack } from "../../../lib/dom.js";
+import { copyField, t } from "../../../lib/forms.js";
 import { apiLanguage, translate } from "../../../lib/i18n.js";
 import { api } from "../../../lib/requests.js";
 import { button } from "../../../lib/ui.js";
-import { copyField, t } from "../common.js";
 import { MAX_INVITATION_USES } from "../facts.js";
 import { importForm } from "../import_form.js";
 import { invite } from "../invitations.js";
 import { isCoworking, worded } from "./kinds.js";
 
 const DAYS_VALID = 14;
+
+const inviteSection = (kind, drawing, title, ...content) =>
+  el(
+    "section",
+    { class: "setup-invite", data: { invite: kind } },
+    icon(drawing),
+    el("div", {}, el("h2", { text: title }), content),
+  );
 
 /** Build the section for one kind of invitation. Created links are stored in `links`, so that they survive going back a step. */
 function invitation(links, kind, drawing, terms) {
@@ -36,36 +44,18 @@ function invitation(links, kind, drawing, terms) {
     );
   };
   draw();
-  return el(
-    "section",
-    { class: "setup-invite", data: { invite: kind } },
-    icon(drawing),
-    el(
-      "div",
-      {},
-      el("h2", { text: title }),
-      el("p", {
-        class: "note",
-        text: t(`setup.invite.${kind}.hint`, { people: terms.uses, days: DAYS_VALID }),
-      }),
-      place,
-    ),
-  );
+  const hint = t(`setup.invite.${kind}.hint`, { people: terms.uses, days: DAYS_VALID });
+  return inviteSection(kind, drawing, title, noteLine(hint), place);
 }
 
 /** Build the section with the site's address, at which anyone can register. */
 const siteLink = () =>
-  el(
-    "section",
-    { class: "setup-invite", data: { invite: "site" } },
-    icon("users"),
-    el(
-      "div",
-      {},
-      el("h2", { text: t("setup.invite.members") }),
-      el("p", { class: "note", text: t("setup.invite.site.hint") }),
-      el("div", { class: "setup-link" }, copyField(t("setup.invite.members"), SITE)),
-    ),
+  inviteSection(
+    "site",
+    "users",
+    t("setup.invite.members"),
+    noteLine(t("setup.invite.site.hint")),
+    el("div", { class: "setup-link" }, copyField(t("setup.invite.members"), SITE)),
   );
 
 export function invitations(guide) {
@@ -77,16 +67,9 @@ export function invitations(guide) {
   const uses = Math.min(MAX_INVITATION_USES, 50 * Math.ceil((3 * seats.length) / 50));
   const list = importForm({ isFixed: true });
   return {
-    node: el(
-      "div",
-      { class: "stack" },
+    node: stack(
       isPublic && siteLink(),
-      el(
-        "section",
-        { class: "setup-invite", data: { invite: "list" } },
-        icon("list"),
-        el("div", {}, el("h2", { text: worded(settings, "newcomers.import") }), list),
-      ),
+      inviteSection("list", "list", worded(settings, "newcomers.import"), list),
       !isPublic && invitation(guide.links, "members", "users", { uses }),
       invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
       el(

@@ -2,8 +2,8 @@
 
 import { el, find } from "../../../lib/dom.js";
 import { WEEKDAYS } from "../../../lib/facts.js";
+import { t } from "../../../lib/forms.js";
 import { knows } from "../../../lib/i18n.js";
-import { t } from "../common.js";
 
 export const DEFAULTS = {
   office: { days: WEEKDAYS.slice(0, 5), registration: "invitation" },

@@ -1,8 +1,9 @@
 // The setup guide's step for who may register, what a coworking sells, and the booking limits.
 
-import { el } from "../../../lib/dom.js";
+import { el, noteLine } from "../../../lib/dom.js";
+import { changedOf, fieldset, t, whenChanged } from "../../../lib/forms.js";
 import { api } from "../../../lib/requests.js";
-import { change, changedOf, fieldset, t, whenChanged } from "../common.js";
+import { change } from "../common.js";
 import { FIRST_LIMITS } from "../facts.js";
 import { limitFields } from "../limits.js";
 import { domainsField } from "../registration.js";
@@ -94,7 +95,7 @@ export function rules(guide) {
       who.node,
       privacyNote,
       fieldset(t("setup.limits"), limits.common, limits.rare),
-      guide.limitsRooms && el("p", { class: "note", text: t("setup.roomLimits") }),
+      guide.limitsRooms && noteLine(t("setup.roomLimits")),
     ],
     async save() {
       await saveSettings(settings, { ...who.read(), ...privacy() });

@@ -5,9 +5,10 @@
 // - `save()`: stores the answers, and resolves with a truthy value to advance to the next step.
 // - `close()`: releases the step's resources.
 
+import { field, fullNameInput, t } from "../../../lib/forms.js";
 import { api } from "../../../lib/requests.js";
 import { rename, user } from "../../../lib/session.js";
-import { change, field, fullNameInput, readSpace, t } from "../common.js";
+import { change, readSpace } from "../common.js";
 import { organisationFields } from "../organisation.js";
 import { matchSeats, placeFields, typedOf } from "../places.js";
 import { planEditor } from "../plan.js";
