@@ -37,8 +37,12 @@ export function dataTable(label, headings, rows, { wide = false } = {}) {
     el("tbody", {}, rows),
   );
   if (wide)
-    return el("div", { class: "data-table wide", tabindex: 0, role: "region", "aria-label": label }, table);
-  const frame = el("div", { class: "data-table" }, table);
+    return el(
+      "div",
+      { class: "data-table wide framed", tabindex: 0, role: "region", "aria-label": label },
+      table,
+    );
+  const frame = el("div", { class: "data-table framed" }, table);
   if (!find(table, "a, button, input")) frame.tabIndex = 0; // The keyboard needs a focus to scroll the frame.
   return frame;
 }

@@ -56,7 +56,7 @@ function link(id, name) {
   return form({
     title: `${translate("sso.link")}: ${name}`,
     content: field(translate("sso.passwordHere"), password.field),
-    send: translate("join.next"),
+    send: translate("book.continue"),
     async work(shape) {
       guard(shape, () => false); // The browser must not ask about the typed password on the way to the provider.
       await begin(password.value());

@@ -70,7 +70,7 @@ export function recordList(path, filters, beside) {
       );
     });
   draw();
-  return el("div", { class: "security-log" }, rows, foot);
+  return el("div", { class: "security-log single-column" }, rows, foot);
 }
 
 function notMe(each) {

@@ -115,7 +115,7 @@ class ImportForm {
     this.options = options;
     this.file = new TableFile(() => this.preview());
     this.checkButton = el("button", { text: t("checkFile") });
-    this.report = el("div", { class: "table-report", tabindex: -1 });
+    this.report = el("div", { class: "table-report single-column", tabindex: -1 });
     this.generation = 0; // responses for an earlier file or earlier options are discarded
     /** @type {ImportJob | null} */
     this.job = null;

@@ -28,7 +28,7 @@ const listCard = (name, title, rows, emptyText, ...actions) =>
 function pick(title, label, records) {
   const select = choice(optionsByName(records), "");
   const content = field(label, select);
-  return form({ title, content, send: translate("join.next"), work: async () => select.value });
+  return form({ title, content, send: translate("book.continue"), work: async () => select.value });
 }
 
 export async function groupsCard(person, redraw) {

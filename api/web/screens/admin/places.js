@@ -44,7 +44,7 @@ function floorFields(typed, { isFirst, autofocus }) {
   const nameField = field(translate("book.floor"), name);
   const node = el(
     "div",
-    { class: "seat-list seat-floor" },
+    { class: "seat-list seat-floor single-column" },
     nameField,
     desks.node,
     field(t("list.rooms"), rooms),
@@ -85,7 +85,7 @@ export function placeFields(typed = typedOf([]), autofocus = false) {
   };
   const node = el(
     "fieldset",
-    { class: "seat-list", on: { input: update } },
+    { class: "seat-list single-column", on: { input: update } },
     floors.map((floor) => floor.node),
     controlRow(button(t("plan.addFloor"), addFloor, "", { data: { act: "addFloor" } })),
     capacityField,

@@ -171,15 +171,15 @@ export function planEditor(held, { ownSave = true } = {}) {
   const waiting = tray(draft, canvas, new Gestures(draft, canvas, switcher.tools), switcher.tools);
   const stage = el(
     "div",
-    { class: "plan-stage" },
+    { class: "plan-stage single-column" },
     el(
       "div",
-      { class: "plan-board" },
+      { class: "plan-board framed" },
       el("div", { class: "plan-tools" }, switcher.node, bar.buttons, canvas.view.buttons),
       switcher.hint,
       canvas.view.node,
     ),
-    el("div", { class: "plan-side" }, waiting.node, fields.node),
+    el("div", { class: "plan-side single-column" }, waiting.node, fields.node),
   );
 
   async function save() {
@@ -202,7 +202,7 @@ export function planEditor(held, { ownSave = true } = {}) {
     el("p", { text: t("plan.keysHint") }),
   );
   const top = el("div", { class: "plan-top" }, floors.nodes, progress, ownSave && saveButton);
-  const node = el("div", { class: "plan-editor" }, top, stage, keys, status);
+  const node = el("div", { class: "plan-editor single-column" }, top, stage, keys, status);
 
   function update(settled) {
     canvas.draw(settled);

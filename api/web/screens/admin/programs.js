@@ -50,7 +50,7 @@ function serviceCard(each, draw) {
       each.login,
       t("programs.removeHint"),
       () => api.delete(`${SERVICES}/${each.id}`),
-      t("removeSink"),
+      t("remove"),
     );
   const notes = [
     each.description,
@@ -65,7 +65,7 @@ function serviceCard(each, draw) {
     tokenList(each.tokens, owner),
     controlRow(
       button(translate("tokens.new"), () => createToken(owner), "quiet"),
-      button(t("removeSink"), () => remove().then(draw), "quiet"),
+      button(t("remove"), () => remove().then(draw), "quiet"),
     ),
   );
 }

@@ -114,7 +114,7 @@ export function seatListField({
   });
   input.value = value;
   const status = el("p", { role: "status" });
-  const chips = el("ul", { tabindex: 0, "aria-label": t("preview") });
+  const chips = el("ul", { class: "plain", tabindex: 0, "aria-label": t("preview") });
   const update = () => {
     /** @type {string[]} */
     let names = [];
@@ -136,7 +136,7 @@ export function seatListField({
   update();
   const node = el(
     "div",
-    { class: "seat-list" },
+    { class: "seat-list single-column" },
     field(label, input, t("list.hint")),
     el("div", { class: "seat-preview" }, status, chips),
   );

@@ -114,7 +114,7 @@ export default {
     const body = frame(container, "spaces", openButton(t("newSpace"), create));
     load(body, async () => {
       const progress = await readProgress();
-      const cards = (spaces) => el("ul", { class: "admin-cards" }, spaces.map(card));
+      const cards = (spaces) => el("ul", { class: "admin-cards plain" }, spaces.map(card));
       const retired = progress.spaces.filter((each) => each.retired);
       const isNew = progress.spaces.length === (progress.setup.placeholder_space_id ? 1 : 0);
       fill(

@@ -147,7 +147,7 @@ function providerCard(each, act, warning) {
       each.name,
       t("sso.removeHint"),
       () => api.delete(`${PATH}/providers/${each.id}`),
-      t("removeSink"),
+      t("remove"),
     );
   return el(
     "section",
@@ -163,7 +163,7 @@ function providerCard(each, act, warning) {
     controlRow(
       button(t("sso.test"), async () => (await mayLeave()) && beginTest(each)),
       act(t("edit"), () => edit(each)),
-      act(t("removeSink"), remove),
+      act(t("remove"), remove),
     ),
   );
 }

@@ -141,7 +141,7 @@ export class TableFile {
       if (line.question) this.questions.set(line.question, { ...line, blocks: !warnings.includes(line) });
     return el(
       "div",
-      { class: "table-report" },
+      { class: "table-report single-column" },
       errors.length > 0 &&
         el("p", { class: "bad", role: "alert", text: t("linesWrong", { count: errors.length }) }),
       errors.length > 0 && lineList(errors, t("linesWrong", { count: errors.length })),

@@ -43,7 +43,7 @@ function exporting(spaces) {
   };
   return section(
     t("export"),
-    "table-report",
+    "table-report single-column",
     el("div", { class: "row filters" }, field(t("table"), what), spaceField, ofBookings),
     controlRow(
       button(t("saveWorkbook"), () => save("xlsx"), "main"),

@@ -49,7 +49,7 @@ export class Grid {
       "aria-label": translate("book.grid"),
       "aria-multiselectable": "true",
     });
-    this.node = el("div", { class: "book-table", tabindex: "-1" }, this.table);
+    this.node = el("div", { class: "book-table framed", tabindex: "-1" }, this.table);
     this.legend = el("div", { class: "book-legend" });
     this.node.addEventListener("keydown", (event) => this.key(event));
     this.node.addEventListener("click", (event) => this.click(event));

@@ -43,7 +43,7 @@ export const featuresOf = (space, seat) =>
 export const legendOf = (states) =>
   el(
     "ul",
-    { "aria-hidden": "true" },
+    { class: "plain", "aria-hidden": "true" },
     states.map((state) =>
       el("li", {}, el("i", { data: { key: state } }), translateForOwner(`book.state.${state}`)),
     ),

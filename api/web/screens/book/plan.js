@@ -40,13 +40,13 @@ export class Plan {
     this.drawn = null; // The arguments of the last `draw` call.
     this.isFresh = false; // The space is new, and its plan has not been zoomed to the user's area yet.
     this.floors = el("div", { class: "book-floors", role: "group", "aria-label": translate("book.floor") });
-    this.zones = el("ul", { class: "book-zones" });
+    this.zones = el("ul", { class: "book-zones plain" });
     this.view = new Viewport(translate("plan.title"));
     this.view.drawing.setAttribute("aria-hidden", "true");
     this.legend = el("div", { class: "book-legend" });
     this.node = el(
       "div",
-      { class: "book-plan" },
+      { class: "book-plan framed" },
       this.floors,
       this.legend,
       this.zones,

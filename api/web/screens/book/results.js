@@ -36,7 +36,7 @@ export function seriesView({ id, items }, context) {
   );
   const nodes = [
     title(text, state.space.name),
-    el("ul", { class: "book-series", tabindex: 0, "aria-label": text }, lines),
+    el("ul", { class: "book-series plain", tabindex: 0, "aria-label": text }, lines),
     id &&
       button(translate("book.undo-series"), () => cancelSeries(context, { id, items }), "quiet", {
         "data-writes": true,

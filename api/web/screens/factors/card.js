@@ -89,7 +89,7 @@ async function enrol(kind, own, onAdded) {
   const add = ({ ticket }, proof) => api.post(`${ME}/factors`, { ticket, name: name.value, ...proof });
   const first = await form({
     title,
-    send: translate("join.next"),
+    send: translate("book.continue"),
     content: [
       field(translate("factors.name"), name),
       own.password_needed && field(translate("factors.password"), password.field),

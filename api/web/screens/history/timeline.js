@@ -65,13 +65,7 @@ function receipt(booking, steps) {
   const place = steps.findLast((each) => each.revision)?.revision || booking.revision;
   const index = Number(place.split(".")[0]);
   const found = el("div", { role: "status" });
-  const check = button(
-    translate("history.check"),
-    async () => {
-      fill(found, await verdict(index));
-    },
-    "no-print",
-  );
+  const check = button(translate("history.check"), async () => fill(found, await verdict(index)), "no-print");
   return el(
     "details",
     { class: "receipt" },
@@ -125,7 +119,7 @@ async function verdict(index) {
     ),
     el(
       "ul",
-      { class: "digests" },
+      { class: "digests plain" },
       digests.map((each) =>
         el("li", {}, el("span", { text: each.node_id }), el("code", { text: each.digest })),
       ),

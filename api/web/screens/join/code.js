@@ -14,7 +14,7 @@ export function codeCard(path, parameter) {
     "by-code",
     translate(`${path}.byCode`),
     [hint, field(translate("join.code"), code)],
-    translate("join.next"),
+    translate("book.continue"),
     async () => go(path, { [parameter]: code.value.replace(/\s/g, "").split(`${parameter}=`).pop() }),
   );
 }

@@ -5,11 +5,11 @@ import { mayLeave, menu } from "../../lib/dialog.js";
 import { el, fill, icon, quietLine } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
-import { busy, toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
 
 /** Build the account menu. `entries()` is called whenever the menu opens, and returns its links as [view, class, icon]. */
 export function accountMenu(entries, themeButton) {
-  const button = el(
+  const opener = el(
     "button",
     {
       type: "button",
@@ -21,21 +21,11 @@ export function accountMenu(entries, themeButton) {
     el("span", { id: "who", text: nameOf(user()) }),
   );
   const own = el("div", { class: "links" });
-  const out = el(
-    "button",
-    {
-      type: "button",
-      class: "quiet",
-      id: "logout",
-      on: { click: (event) => busy(event.currentTarget, leave) },
-    },
-    icon("logout"),
-    translate("app.logOut"),
-  );
+  const out = button([icon("logout"), translate("app.logOut")], leave, "quiet", { id: "logout" });
   const panel = el("div", { class: "card panel" }, quietLine(user().login), own, themeButton, out);
   const link = ([view, kind, drawing]) =>
     el("a", { class: `button quiet ${kind}`, href: `#/${view.path}` }, icon(drawing), translate(view.title));
-  return menu(button, panel, { onOpen: () => fill(own, entries().map(link)) });
+  return menu(opener, panel, { onOpen: () => fill(own, entries().map(link)) });
 }
 
 async function leave() {

@@ -72,8 +72,7 @@ const textOf = async (booking) =>
   roomOf(booking) ? stillWanted(cancellationText(placeName(booking))) : placeName(booking);
 
 /** Ask before cancelling a meeting, because its attendees are told at once. Resolve with true if the booking may be cancelled. */
-export const confirmMeeting = async (booking) =>
-  !roomOf(booking) ||
+const confirmMeeting = async (booking) =>
   confirmDialog(await textOf(booking), {
     danger: true,
     title: translate("mine.cancelMeeting"),

@@ -31,7 +31,7 @@ export function dayTitle(place) {
     month: "long",
     ...(isFar && { year: "numeric" }),
   });
-  const near = date === now ? "parts.today" : date === daysAfter(now, 1) ? "parts.tomorrow" : null;
+  const near = date === now ? "book.today" : date === daysAfter(now, 1) ? "parts.tomorrow" : null;
   return [
     el("span", { text: name[0].toUpperCase() + name.slice(1) }),
     near && el("span", { class: "near", text: ` ${translate(near)}` }),

@@ -74,7 +74,7 @@ export function openMove(booking, done, series = null, { name = "", closedZones 
   form.time = new TimeChoice(setHours, { counts: roomOf(booking) ? "rooms" : "desks" });
   form.scope = series ? scopeField(series) : null;
   form.scope?.node.addEventListener("change", () => loadDay(form));
-  form.choices = el("div", { class: "choices" }, placeholder(2));
+  form.choices = el("div", { class: "single-column" }, placeholder(2));
   const onUnaffordable = () => {
     form.confirm.disabled = true;
   };

@@ -62,7 +62,7 @@ export async function previewSeries(path, body, spaceId, isChosen) {
   const clashes = items.filter(({ code }) => code !== "ok").length;
   const list = el(
     "ul",
-    { class: "series-dates", tabindex: 0, "aria-label": translate("series.preview") },
+    { class: "series-dates plain", tabindex: 0, "aria-label": translate("series.preview") },
     rows.map(({ node }) => node),
   );
   const names = attendees.map(({ name }) => name).join(", ");

@@ -54,7 +54,7 @@ export class RoomSearch {
     this.results = el("div", { class: "rooms-results", tabindex: -1, "aria-live": "polite" });
     this.node = el(
       "section",
-      { class: "rooms-search", "aria-label": translate("rooms.find") },
+      { class: "rooms-search single-column", "aria-label": translate("rooms.find") },
       this.time.node,
       this.notice,
       field(translate("rooms.people"), this.people),

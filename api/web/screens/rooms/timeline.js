@@ -45,7 +45,7 @@ export class Timeline {
     });
     this.nowLine = el("i", { class: "rooms-now", "aria-hidden": "true", hidden: true });
     this.sheet = el("div", {}, this.table, this.nowLine);
-    this.node = el("div", { class: "rooms-timeline" }, this.sheet);
+    this.node = el("div", { class: "rooms-timeline framed" }, this.sheet);
   }
 
   /** Render a day with the user's meetings. Redrawing the same day preserves the focus and the scroll position. */

@@ -126,7 +126,11 @@ export function selectionFields(draft) {
     { class: "plan-fields" },
     inputs.map((each) => each.node),
   );
-  return { node: el("div", { class: "plan-selection" }, heading, fields), update, first: inputs[0].input };
+  return {
+    node: el("div", { class: "plan-selection framed" }, heading, fields),
+    update,
+    first: inputs[0].input,
+  };
 }
 
 /** Build the tray of unplaced desks, with inputs for how many rows and columns one click or drag places. */
@@ -165,7 +169,7 @@ export function tray(draft, canvas, gestures, tools) {
   };
   const node = el(
     "div",
-    { class: "plan-tray" },
+    { class: "plan-tray framed" },
     heading,
     el("div", { class: "plan-fields" }, count("columns"), count("rows")),
     list,

@@ -86,7 +86,8 @@ export function checklistCard(progress, { open = !localStorage.getItem(FOLDED) }
     el("span", { class: "note", text: t("setup.doneOf", { done, all: tasks.length }) }),
     icon("right"),
   );
-  const card = el("details", { class: "card setup-checklist", open }, summary, el("ul", {}, tasks.map(item)));
+  const list = el("ul", { class: "plain" }, tasks.map(item));
+  const card = el("details", { class: "card setup-checklist", open }, summary, list);
   summary.addEventListener("click", () => localStorage.setItem(FOLDED, card.open ? "yes" : ""));
   return card;
 }
