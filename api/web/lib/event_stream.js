@@ -138,7 +138,8 @@ async function run(control) {
       if (!answer.ok) failed.add(base);
       if (answer.status === 401) await renew();
       else if (answer.status === 403) {
-        // No events will come. The refusal of the screen's own read leads the user to the step that is missing.
+        // No events will come. The refusal of the screen's own read leads the user to the step that is
+        // missing.
         if (!isRefused) resets.call();
         isRefused = true;
       } else if (answer.ok) {

@@ -134,7 +134,10 @@ export function refusalText(code, body) {
   return translate("problem.page");
 }
 
-/** Return why one date of a series in `space` is refused. Its result names no groups, and may lack the quota left. */
+/**
+ * Return why one date of a series in `space` is refused. Its result names no groups, and may lack the quota
+ * left.
+ */
 export function dateRefusalText(item, space) {
   const lacksFigures = item.code.startsWith("too-much") && !Number.isInteger(item.left);
   if (item.code === "reserved" || lacksFigures) return translate("series.notAllowed");
@@ -157,7 +160,10 @@ function reasonText(key, body) {
   return `${text} ${until ? translate("problem.again-from", { when: localMoment(until) }) : translate("problem.next-start", { when: localMoment(next) })}`;
 }
 
-/** @type {WeakMap<Element, () => void>} Removes the last refusal of a form, or of a control outside a form. */
+/**
+ * Removes the last refusal of a form, or of a control outside a form.
+ * @type {WeakMap<Element, () => void>}
+ */
 const refusals = new WeakMap();
 
 /** Show a refusal until the user tries `control`, or its form, again. */

@@ -58,7 +58,8 @@ function link(id, name) {
     content: field(translate("sso.passwordHere"), password.field),
     send: translate("book.continue"),
     async work(shape) {
-      guard(shape, () => false); // The browser must not ask about the typed password on the way to the provider.
+      // The browser must not ask about the typed password on the way to the provider.
+      guard(shape, () => false);
       await begin(password.value());
       return null; // The dialog stays until the provider's page has loaded.
     },

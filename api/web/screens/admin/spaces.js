@@ -19,8 +19,8 @@ import { saleField, saleOf } from "./setup/rules.js";
 import { createSpace, hoursFields, nameFields, newDraft, reviseSpace } from "./space_fields.js";
 
 /**
- * Build the question what a new space sells, or resolve with null if nothing is sold here. An existing space gives the
- * preset, and how far ahead members book. `save(held)` stores both.
+ * Build the question what a new space sells, or resolve with null if nothing is sold here. An existing space
+ * gives the preset, and how far ahead members book. `save(held)` stores both.
  */
 async function saleQuestion() {
   const [settings, { spaces, setup }] = await Promise.all([readSettings(), readProgress()]);

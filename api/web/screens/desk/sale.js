@@ -15,7 +15,10 @@ import { grantFields } from "../passes/grant_fields.js";
 
 const PASSES = "/api/v1/admin/passes";
 
-/** Return the least pack that makes a cost affordable. Unpaid bookings take it first. Hours are sold in quarters. */
+/**
+ * Return the least pack that makes a cost affordable. Unpaid bookings take it first. Hours are sold in
+ * quarters.
+ */
 const shortfallOf = ({ amount, balance, left = balance, unpaid = 0 }) =>
   Math.ceil(Math.round((amount + unpaid - left) * 60) / 15) / 4;
 

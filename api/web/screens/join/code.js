@@ -1,4 +1,5 @@
-// The card that takes the code of an invitation or a password reset, which an email holds if the site has no address.
+// The card that takes the code of an invitation or a password reset, which an email holds if the site has no
+// address.
 
 import { quietLine } from "../../lib/dom.js";
 import { exactInput, field } from "../../lib/forms.js";
@@ -6,7 +7,9 @@ import { translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
 import { formCard } from "../account/password.js";
 
-/** Build the card for the screen `path`, whose link has the code as `parameter`. A whole link is accepted too. */
+/**
+ * Build the card for the screen `path`, whose link has the code as `parameter`. A whole link is accepted too.
+ */
 export function codeCard(path, parameter) {
   const code = exactInput(parameter);
   const hint = quietLine(translate(`${path}.byCodeHint`));

@@ -30,7 +30,9 @@ function resetRequestCard() {
   return made;
 }
 
-/** Build the forms that request a reset email and take its code, or an explanation if there is no such email. */
+/**
+ * Build the forms that request a reset email and take its code, or an explanation if there is no such email.
+ */
 async function offerLink() {
   const options = await authOptions();
   const instead = options.passwords ? "reset.noMail" : "reset.noPasswords";

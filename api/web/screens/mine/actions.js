@@ -126,8 +126,8 @@ const promptForScope = (title, text, scopes) =>
   ]);
 
 /**
- * Cancel one booking. `entries` are its owner's waitlist entries, if the screen has them all. If the cluster does not
- * answer, the error names the booking, because the user may have moved on.
+ * Cancel one booking. `entries` are its owner's waitlist entries, if the screen has them all. If the cluster
+ * does not answer, the error names the booking, because the user may have moved on.
  */
 export async function sendCancel(booking, entries = /** @type {any} */ (undefined)) {
   await offerToLeave([booking], entries);
@@ -219,7 +219,9 @@ export async function undoSeries(...ids) {
   return cancelled;
 }
 
-/** Report a new waitlist entry by `text`, with an Undo, and warn if its user has another seat for that time. */
+/**
+ * Report a new waitlist entry by `text`, with an Undo, and warn if its user has another seat for that time.
+ */
 export function toastJoined(entry, text) {
   const note = otherSeatNote(entry);
   toast(`${text} ${note}`.trim(), { kind: note ? "warn" : "ok", undo: () => leaveWaitlist(entry) });

@@ -27,8 +27,8 @@ const hasBegun = (booking) => Date.parse(booking.starts_at) <= clusterNow();
 const isTooLate = (booking) => hasBegun(booking) || Date.parse(booking.cancel_by) < clusterNow();
 
 /**
- * Return the function that lists in `node` the user's `own` bookings on the days off that need a word: the meetings, whose
- * attendees will be told, and the bookings that stay.
+ * Return the function that lists in `node` the user's `own` bookings on the days off that need a word: the
+ * meetings, whose attendees will be told, and the bookings that stay.
  */
 function warnings(node, own, isAway) {
   const row = (booking) =>

@@ -1,4 +1,5 @@
-// How a person's bookings and waitlist entries affect each other: a seat booked after joining pauses an entry.
+// How a person's bookings and waitlist entries affect each other: a seat booked after joining pauses an
+// entry.
 
 import { ask, reserveDialog } from "../../lib/dialog.js";
 import { el, withTimes } from "../../lib/dom.js";
@@ -23,8 +24,9 @@ const pauses = (booking, entry) =>
   [booking, booking.approved_place].some((place) => place && overlaps(place, entry));
 
 /**
- * Offer to leave the waitlists that these bookings pause. This comes before their cancellation, which may book and
- * charge another seat at once. `entries` are read unless given. Throws Dismissed if the user keeps the bookings.
+ * Offer to leave the waitlists that these bookings pause. This comes before their cancellation, which may
+ * book and charge another seat at once. `entries` are read unless given. Throws Dismissed if the user keeps
+ * the bookings.
  */
 export async function offerToLeave(bookings, entries) {
   if (!bookings.length) return;
