@@ -6,10 +6,11 @@ After every entry, the state is compared with the model and with a copy restored
 from collections import Counter
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine.accounts.audit.model import NoteAct
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced
 from deskraft.statemachine.accounts.users.model import EndSessionsOf, ResetPassword, SetBlocked, SetRole
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import CancelBooking
@@ -189,16 +190,19 @@ _mails = st.lists(
     ),
     max_size=25,
 )
+_CONFIRMED = [("want", "ann@b.example", 0), ("confirm", "ann@b.example", 0)]
 
 
 @pytest.mark.system
 @QUICK
 @given(_mails)
+@example([*_CONFIRMED, ("want", "ann@a.example", 0), ("book", "", 0), ("confirm", "ann@a.example", 0)])
+@example([*_CONFIRMED, ("want", "", 0), ("confirm", "ann@b.example", 0), ("book", "", 0)])
 def test_mail_needs_confirmed_address_and_reminders_fire_once_on_time(
     deeds: list[tuple[str, str, int]],
 ) -> None:
     """An unconfirmed address gets only confirmation codes. A reminder is for an upcoming booking and fires once per start and lead time."""
-    world, confirmed = World(), set[str]()
+    world, confirmed, replaced = World(), "", ""
     now_address, minutes, reminded = "", 0, set[tuple[str, int, int]]()
     for what, address, number in deeds:
         booking = world.state.bookings.by_id.get(f"b{number}")
@@ -218,17 +222,20 @@ def test_mail_needs_confirmed_address_and_reminders_fire_once_on_time(
             world.now_ms += number * HOUR_MS // 60
         code = do(world, "ann", command) if command is not None else str(world.batch())
         if code == "ok" and what == "want":
-            confirmed &= {address}  # A new address must be confirmed again.
             now_address, minutes = address, number
         elif what == "confirm":
-            assert (code == "ok") == (address == now_address)
-            if code == "ok":
-                confirmed.add(address)
+            # A confirmed address stays until the next one is confirmed.
+            assert (code == "ok") == (address == (now_address or confirmed))
+            if code == "ok" and address != confirmed:
+                confirmed, replaced = address, confirmed
         state = world.state
         for position, event in world.applied.events:
             goes_to = addressee(state, (state.index, position), event)
-            if goes_to is not None and not isinstance(event, NotificationsSet):
-                assert goes_to.address in confirmed
+            if goes_to is not None and isinstance(event, AddressReplaced):
+                assert goes_to.address == replaced != ""
+            elif goes_to is not None and not isinstance(event, NotificationsSet):
+                assert now_address, "the user has switched emails off"
+                assert goes_to.address == confirmed != ""
             if isinstance(event, BookingReminded):
                 start = event.booking.start_cell
                 assert minutes, "nobody asked for it"
