@@ -69,14 +69,16 @@ def test_status_names_the_gap_in_time_and_the_remedy(shell, trio):
 
 
 @pytest.mark.parametrize(
-    ("alarm", "state"), [("disagreement", "inconsistent"), ("clock_alarm", "unavailable")]
+    ("alarm", "state", "warnings"),
+    [("disagreement", "inconsistent", []), ("clock_alarm", "unavailable", ["the reason"])],
 )
-def test_alarm_of_one_node_fails_the_check(shell, trio, alarm, state):
+def test_alarm_of_one_node_fails_the_check(shell, trio, alarm, state, warnings):
     own_verdict = {"state": state, "may_fail": 0, "summary": "", alarm: "the reason"}
     trio[1].on("GET /api/v1/cluster/verdict", ok(own_verdict))
     result = shell("cluster", "status", "--check", "--json")
     report = json.loads(result.stdout)
-    assert (result.exit_code, report["state"], report["warnings"]) == (1, state, ["the reason"])
+    assert (result.exit_code, report["state"], report["warnings"]) == (1, state, warnings)
+    assert report[alarm] == "the reason"
     assert "the reason" in report["summary"]
 
 

@@ -21,7 +21,7 @@ from deskraft.wire.expiries import RENEWAL_PAGE, expiry_texts, tells_of_expiry
 from deskraft.wire.failures import failure_warning
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.client.doctor import spare_advice
-lazy from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, conflicts, time_ahead_text, verdict_of
+lazy from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, time_ahead_text, verdict_of
 
 _STYLES = {"healthy": "bold green", "degraded": "bold yellow", "uncertain": "bold yellow"}
 
@@ -57,9 +57,6 @@ class Report(NamedTuple):
     def as_json(self) -> dict[str, object]:
         """Return the document that `--json` prints."""
         warnings = render.warnings(self.views)
-        # Scripts that are older than `state` look only at the warnings.
-        if self.verdict.disagreement and not conflicts(render.statuses(self.views)):
-            warnings.append(self.verdict.disagreement)
         if self.verdict.clock_alarm:
             warnings.append(self.verdict.clock_alarm)
         if gap_seconds := self.verdict.time_ahead_seconds:
