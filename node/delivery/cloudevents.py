@@ -22,7 +22,7 @@ from functools import lru_cache
 from time import gmtime, strftime
 from typing import Any
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.accounts.choices.model import ChoicesChanged, VisibilityNarrowed
@@ -57,12 +57,7 @@ from deskraft.statemachine.accounts.users.model import (
     UserUnblocked,
 )
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
-from deskraft.statemachine.booking.assignments.model import (
-    NO_END,
-    Assignment,
-    AssignmentAffected,
-    AssignmentChanged,
-)
+from deskraft.statemachine.booking.assignments.model import NO_END, AssignmentAffected, AssignmentChanged
 from deskraft.statemachine.booking.bookings.model import (
     Alternative,
     Booking,
@@ -274,9 +269,9 @@ def _owners(user_id: str) -> tuple[str, ...]:
     return () if user_id in NOBODY else (user_id,)
 
 
-def _booked(event: SeatBooked) -> PublicEvent:
+def _seat_taken(what: str, event: SeatBooked | BookingRequested) -> PublicEvent:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
-    return _booking_event("confirmed", event, seat_states(_state_of(event.booking, "taken")), more)
+    return _booking_event(what, event, seat_states(_state_of(event.booking, "taken")), more)
 
 
 def _cancelled(event: BookingCancelled) -> PublicEvent:
@@ -301,25 +296,8 @@ def _moved(event: BookingMoved) -> PublicEvent:
     return _booking_event("moved", event, public, more, spaces)
 
 
-def _affected(event: BookingAffected) -> PublicEvent:
-    return _booking_event("affected", event, more={"reason": event.reason})
-
-
-def _checked_in(event: BookingCheckedIn) -> PublicEvent:
-    return _booking_event("checked-in", event, more={"by_user_id": event.by_user_id})
-
-
-def _noted(event: BookingNoted) -> PublicEvent:
-    return _booking_event("noted", event, more={"by_user_id": event.by_user_id})
-
-
 def _released(event: BookingReleased) -> PublicEvent:
     return _booking_event("released", event, seat_states(*_freed(*event.freed, event.booking)))
-
-
-def _requested(event: BookingRequested) -> PublicEvent:
-    more = {"by_user_id": event.by_user_id or event.booking.user_id}
-    return _booking_event("requested", event, seat_states(_state_of(event.booking, "taken")), more)
 
 
 def _approved(event: BookingApproved) -> PublicEvent:
@@ -330,10 +308,6 @@ def _approved(event: BookingApproved) -> PublicEvent:
 def _declined(event: BookingDeclined) -> PublicEvent:
     more = {"by_user_id": event.by_user_id or None, "reason": event.reason}
     return _booking_event("declined", event, seat_states(_state_of(event.booking, "free")), more)
-
-
-def _series_ending(event: SeriesEnding) -> PublicEvent:
-    return _booking_event("series-ending", event, more={"series_id": event.series_id})
 
 
 def _erased_bookings(event: BookingsErased) -> PublicEvent:
@@ -361,21 +335,16 @@ def _waitlist_event(what: str, waiter: WaitlistEntry, at_ms: int, more: Data | N
     )
 
 
-def _joined(event: WaitingBegun) -> PublicEvent:
-    return _waitlist_event("joined", event.waiter, event.at_ms)
-
-
 def _promoted(event: WaiterPromoted) -> PublicEvent:
     booking_fields = {"booking_id": event.booking.id, "seat_id": event.booking.seat_id}
     return _waitlist_event("promoted", event.waiter, event.at_ms, booking_fields)
 
 
-def _stopped_waiting(event: WaitingEnded) -> PublicEvent:
-    return _waitlist_event(event.reason, event.waiter, event.at_ms)
-
-
-def _assignment_data(row: Assignment) -> Data:
-    return {
+def _assignment_event(
+    what: str, event: AssignmentAffected | AssignmentChanged, more: Data, public: Seen | None = None
+) -> PublicEvent:
+    row = event.assignment
+    data = {
         "assignment_id": row.id,
         "space_id": row.space_id,
         "seat_id": row.seat_id,
@@ -383,18 +352,17 @@ def _assignment_data(row: Assignment) -> Data:
         "from": date.fromordinal(row.first_day).isoformat(),
         "until": None if row.last_day == NO_END else date.fromordinal(row.last_day).isoformat(),
         "weekdays": [name for bit, name in enumerate(WEEKDAYS) if row.weekdays >> bit & 1],
+        **more,
     }
+    name, subject, spaces = f"deskraft.assignment.{what}", f"assignments/{row.id}", (row.space_id,)
+    return PublicEvent(name, subject, event.at_ms, data, _owners(row.user_id), spaces, public, spaces)
 
 
 def _assignment_affected(event: AssignmentAffected) -> PublicEvent:
-    row, spaces = event.assignment, (event.assignment.space_id,)
     first, last = (None if day == NO_END else date.fromordinal(day).isoformat() for day in event.days)
     cause = "closure" if event.outage is None else "outage"
-    data = _assignment_data(row) | {"cause": cause, "first": first, "last": last, "reason": event.reason}
-    name = "deskraft.assignment.affected"
-    return PublicEvent(
-        name, f"assignments/{row.id}", event.at_ms, data, _owners(row.user_id), spaces, desks=spaces
-    )
+    more = {"cause": cause, "first": first, "last": last, "reason": event.reason}
+    return _assignment_event("affected", event, more)
 
 
 def _assignment_changed(event: AssignmentChanged) -> PublicEvent:
@@ -404,24 +372,22 @@ def _assignment_changed(event: AssignmentChanged) -> PublicEvent:
     """
     row = event.assignment
     seat_fields = {"space_id": row.space_id, "seat_id": row.seat_id}
-    data = _assignment_data(row) | {"by_user_id": event.by_user_id or None}
+    data = {"by_user_id": event.by_user_id or None}
     for first, last in event.days:
         data |= {"first": date.fromordinal(first).isoformat(), "last": date.fromordinal(last).isoformat()}
     public = Seen(
         "deskraft.seat.availability-changed", f"spaces/{row.space_id}/seats/{row.seat_id}", seat_fields
     )
-    name, spaces = f"deskraft.assignment.{event.what}", (row.space_id,)
-    return PublicEvent(
-        name, f"assignments/{row.id}", event.at_ms, data, _owners(row.user_id), spaces, public, spaces
-    )
+    return _assignment_event(event.what, event, data, public)
 
 
 # --- spaces ---------------------------------------------------------------------------------------------------
 
 
-def _event_for_everyone(
-    what: str, subject: str, at_ms: int, data: Data, by_user_id: str | None = None
-) -> PublicEvent:
+def _event_for_everyone(what: str, at_ms: int, data: Data, by_user_id: str | None = None) -> PublicEvent:
+    subject = f"spaces/{data['space_id']}"
+    if "seat_id" in data:
+        subject += f"/seats/{data['seat_id']}"
     full = data if by_user_id is None else {**data, "by_user_id": by_user_id}
     name = f"deskraft.{what}"
     return PublicEvent(name, subject, at_ms, full, (), (data["space_id"],), Seen(name, subject, data))
@@ -441,37 +407,29 @@ def _space_data(space: Space) -> Data:
 
 
 def _space_created(event: SpaceCreated) -> PublicEvent:
-    space = event.space
-    return _event_for_everyone("space.created", f"spaces/{space.id}", event.at_ms, _space_data(space))
+    return _event_for_everyone("space.created", event.at_ms, _space_data(event.space))
 
 
 def _space_revised(event: SpaceRevised) -> PublicEvent:
     data = {**_space_data(event.space), "retired": event.rules.retired}
-    return _event_for_everyone(
-        "space.revised", f"spaces/{event.space.id}", event.at_ms, data, event.by_user_id
-    )
+    return _event_for_everyone("space.revised", event.at_ms, data, event.by_user_id)
 
 
 def _space_deleted(event: SpaceDeleted) -> PublicEvent:
     data = {"space_id": event.space_id}
-    return _event_for_everyone(
-        "space.deleted", f"spaces/{event.space_id}", event.at_ms, data, event.by_user_id
-    )
+    return _event_for_everyone("space.deleted", event.at_ms, data, event.by_user_id)
 
 
 def _seat_deleted(event: SeatDeleted) -> PublicEvent:
     seat_fields = {"space_id": event.space_id, "seat_id": event.seat_id}
     data = {**seat_fields, "zone": event.zone or None, "revision": event.revision}
-    subject = f"spaces/{event.space_id}/seats/{event.seat_id}"
-    return _event_for_everyone("seat.deleted", subject, event.at_ms, data, event.by_user_id)
+    return _event_for_everyone("seat.deleted", event.at_ms, data, event.by_user_id)
 
 
 def _check_in_set(event: CheckInSet) -> PublicEvent:
     rule = event.rule
     data = {"space_id": rule.space_id, "grace_minutes": rule.grace_minutes}
-    return _event_for_everyone(
-        "space.check-in-set", f"spaces/{rule.space_id}", event.at_ms, data, event.by_user_id
-    )
+    return _event_for_everyone("space.check-in-set", event.at_ms, data, event.by_user_id)
 
 
 def _seat_revised(event: SeatRevised) -> PublicEvent:
@@ -487,14 +445,12 @@ def _seat_revised(event: SeatRevised) -> PublicEvent:
         "retired": details.retired,
         "revision": event.revision,
     }
-    subject = f"spaces/{details.space_id}/seats/{details.seat_id}"
-    return _event_for_everyone("seat.revised", subject, event.at_ms, data, event.by_user_id)
+    return _event_for_everyone("seat.revised", event.at_ms, data, event.by_user_id)
 
 
 def _picture_changed(event: PictureChanged) -> PublicEvent:
     data = {"space_id": event.space_id, "floor": event.floor or None, "revision": event.revision or None}
-    subject = f"spaces/{event.space_id}"
-    return _event_for_everyone("space.picture-changed", subject, event.at_ms, data, event.by_user_id)
+    return _event_for_everyone("space.picture-changed", event.at_ms, data, event.by_user_id)
 
 
 def _kiosk_event(what: str, event: KioskAdded | KioskRemoved) -> PublicEvent:
@@ -516,14 +472,17 @@ def _kiosk_event(what: str, event: KioskAdded | KioskRemoved) -> PublicEvent:
 # --- users ----------------------------------------------------------------------------------------------------
 
 
-def _user_event(what: str, event: Any, *fields: str, owner: bool = True) -> PublicEvent:
-    domain = {field: getattr(event, field) for field in fields}
-    data = {
-        "user_id": event.user_id,
-        **{k: list(v) if isinstance(v, tuple) else v for k, v in domain.items()},
-    }
+def _user_event(
+    what: str, event: Any, *fields: str, owner: bool = True, more: Data | None = None, space_id: str = ""
+) -> PublicEvent:
+    data = {"user_id": event.user_id}
+    for field in fields:
+        value = getattr(event, field)
+        data[field] = list(value) if isinstance(value, tuple) else value
+    data |= more or {}
     users = _owners(event.user_id) if owner else ()
-    return PublicEvent(f"deskraft.user.{what}", f"users/{event.user_id}", event.at_ms, data, users)
+    spaces = (space_id,) if space_id else ()
+    return PublicEvent(f"deskraft.user.{what}", f"users/{event.user_id}", event.at_ms, data, users, spaces)
 
 
 def _token_acted(event: TokenActed) -> PublicEvent:
@@ -608,37 +567,20 @@ def _mail_text_set(event: MailTextSet) -> PublicEvent:
 
 
 def _report_due(event: ReportDue) -> PublicEvent:
-    data = {"user_id": event.user_id, "month": f"{event.month // 12:04}-{event.month % 12 + 1:02}"}
-    return PublicEvent(
-        "deskraft.user.report-due", f"users/{event.user_id}", event.at_ms, data, _owners(event.user_id)
-    )
+    month = f"{event.month // 12:04}-{event.month % 12 + 1:02}"
+    return _user_event("report-due", event, more={"month": month})
 
 
 def _colleague_booked(event: ColleagueBooked) -> PublicEvent:
     """Map a colleague's booking to an event for the notified user only. It omits the booking id, which is private to the colleague."""
-    data = {
-        "user_id": event.user_id,
-        "colleague_id": event.booking.user_id,
-        **_place_of(event.booking),
-        "others": event.others,
-    }
-    name, users = "deskraft.user.colleague-booked", _owners(event.user_id)
-    return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.booking.space_id,))
+    more = {"colleague_id": event.booking.user_id, **_place_of(event.booking), "others": event.others}
+    return _user_event("colleague-booked", event, more=more, space_id=event.booking.space_id)
 
 
 def _booking_shifted(event: BookingShifted) -> PublicEvent:
-    data = {
-        "user_id": event.user_id,
-        "booking_id": event.booking.id,
-        **_place_of(event.booking),
-        "booked_time": format_clock(event.booked_minutes),
-    }
-    name, users = "deskraft.user.booking-shifted", _owners(event.user_id)
-    return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.booking.space_id,))
-
-
-def _attendee_notified(event: AttendeeNotified) -> PublicEvent:
-    return _for_attendee("notified", event, {"notice": event.notice})
+    booking = event.booking
+    more = {"booking_id": booking.id, **_place_of(booking), "booked_time": format_clock(event.booked_minutes)}
+    return _user_event("booking-shifted", event, more=more, space_id=booking.space_id)
 
 
 def _invitation_due(event: InvitationDue) -> PublicEvent:
@@ -649,10 +591,6 @@ def _invitation_due(event: InvitationDue) -> PublicEvent:
     subject = f"meetings/{event.series_id or event.booking.id}/attendees/{event.user_id or 'guests'}"
     data = {"notice": "affected" if event.alert else event.notice, "series_id": event.series_id or None}
     return _for_attendee("invitation-due", event, data, subject)
-
-
-def _attendee_affected(event: AttendeeAffected) -> PublicEvent:
-    return _for_attendee("affected", event, {"reason": event.reason})
 
 
 def _for_attendee(name: str, event: _AttendeeEvent, data: Data, subject: str = "") -> PublicEvent:
@@ -678,30 +616,20 @@ def _attendance(event: _AttendeeEvent | AttendeeDeclined) -> Data:
 
 
 def _requests_waiting(event: RequestsWaiting) -> PublicEvent:
-    data = {"user_id": event.user_id, "space_id": event.space_id, "waiting": event.waiting}
-    name, users = "deskraft.user.requests-waiting", _owners(event.user_id)
-    return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.space_id,))
+    return _user_event("requests-waiting", event, "space_id", "waiting", space_id=event.space_id)
 
 
 def _last_day_set(event: LastDaySet) -> PublicEvent:
-    public_event = _user_event("last-day-set", event, "by_user_id", owner=event.is_told)
-    public_event.data["last_day"] = date.fromordinal(event.last_day).isoformat() if event.last_day else None
-    return public_event
+    last_day = date.fromordinal(event.last_day).isoformat() if event.last_day else None
+    return _user_event("last-day-set", event, "by_user_id", owner=event.is_told, more={"last_day": last_day})
 
 
 def _visibility_narrowed(event: VisibilityNarrowed) -> PublicEvent:
-    name, users = "deskraft.user.visibility-narrowed", _owners(event.user_id)
-    data = {"user_id": event.user_id}
-    return PublicEvent(
-        name, f"users/{event.user_id}", event.at_ms, data, users, public=Seen(name, "users", {})
-    )
+    public_event = _user_event("visibility-narrowed", event)
+    return structs.replace(public_event, public=Seen(public_event.type, "users", {}))
 
 
 # --- the cluster ----------------------------------------------------------------------------------------------
-
-
-def _cluster_bootstrapped(event: ClusterBorn) -> PublicEvent:
-    return PublicEvent("deskraft.cluster.born", "cluster", event.at_ms, {"admin_id": event.admin_id})
 
 
 def _sink_changed(event: SinkChanged) -> PublicEvent:
@@ -709,32 +637,26 @@ def _sink_changed(event: SinkChanged) -> PublicEvent:
     return PublicEvent(f"deskraft.sink.{event.what}", f"sinks/{event.sink_id}", event.at_ms, data)
 
 
-def _log_ins_failed(event: LogInsFailed) -> PublicEvent:
-    return PublicEvent("deskraft.audit.log-ins-failed", "audit", event.at_ms, {"keys": event.keys})
-
-
-def _act_noted(event: ActNoted) -> PublicEvent:
-    return PublicEvent("deskraft.audit.act-noted", "audit", event.at_ms, {"what": event.what})
-
-
 _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
-    SeatBooked: _booked,
+    SeatBooked: lambda event: _seat_taken("confirmed", event),
     BookingMoved: _moved,
     BookingCancelled: _cancelled,
-    BookingAffected: _affected,
+    BookingAffected: lambda event: _booking_event("affected", event, more={"reason": event.reason}),
     BookingShifted: _booking_shifted,
-    BookingCheckedIn: _checked_in,
-    BookingNoted: _noted,
+    BookingCheckedIn: lambda event: _booking_event(
+        "checked-in", event, more={"by_user_id": event.by_user_id}
+    ),
+    BookingNoted: lambda event: _booking_event("noted", event, more={"by_user_id": event.by_user_id}),
     BookingReleased: _released,
-    BookingRequested: _requested,
+    BookingRequested: lambda event: _seat_taken("requested", event),
     BookingApproved: _approved,
     BookingDeclined: _declined,
     BookingReminded: lambda event: _booking_event("reminder", event),
-    SeriesEnding: _series_ending,
+    SeriesEnding: lambda event: _booking_event("series-ending", event, more={"series_id": event.series_id}),
     BookingsErased: _erased_bookings,
-    WaitingBegun: _joined,
+    WaitingBegun: lambda event: _waitlist_event("joined", event.waiter, event.at_ms),
     WaiterPromoted: _promoted,
-    WaitingEnded: _stopped_waiting,
+    WaitingEnded: lambda event: _waitlist_event(event.reason, event.waiter, event.at_ms),
     AssignmentChanged: _assignment_changed,
     AssignmentAffected: _assignment_affected,
     SpaceCreated: _space_created,
@@ -786,10 +708,10 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     ReportDue: _report_due,
     MailTextSet: _mail_text_set,
     ColleagueBooked: _colleague_booked,
-    AttendeeNotified: _attendee_notified,
+    AttendeeNotified: lambda event: _for_attendee("notified", event, {"notice": event.notice}),
     InvitationDue: _invitation_due,
     AttendeeReminded: lambda event: _for_attendee("reminder", event, {}),
-    AttendeeAffected: _attendee_affected,
+    AttendeeAffected: lambda event: _for_attendee("affected", event, {"reason": event.reason}),
     AttendeeDeclined: _attendee_declined,
     RequestsWaiting: _requests_waiting,
     ApplicantsWaiting: lambda event: _user_event("applicants-waiting", event, "waiting"),
@@ -798,10 +720,16 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     LastDaySet: _last_day_set,
     LeaversBlocked: lambda event: _user_event("leavers-blocked", event, "waiting"),
     SinkChanged: _sink_changed,
-    ClusterBorn: _cluster_bootstrapped,
+    ClusterBorn: lambda event: PublicEvent(
+        "deskraft.cluster.born", "cluster", event.at_ms, {"admin_id": event.admin_id}
+    ),
     SecurityNoted: lambda it: PublicEvent(
         "deskraft.audit.security-noted", "audit", it.at_ms, {"what": it.what}
     ),
-    LogInsFailed: _log_ins_failed,
-    ActNoted: _act_noted,
+    LogInsFailed: lambda event: PublicEvent(
+        "deskraft.audit.log-ins-failed", "audit", event.at_ms, {"keys": event.keys}
+    ),
+    ActNoted: lambda event: PublicEvent(
+        "deskraft.audit.act-noted", "audit", event.at_ms, {"what": event.what}
+    ),
 }

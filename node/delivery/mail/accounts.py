@@ -1,5 +1,6 @@
 """Account emails: invitations, password resets and notices of account changes. See `content.py` for the invariants of all emails."""
 
+from dataclasses import replace
 from typing import NamedTuple
 
 from deskraft.node.delivery.localization import Language, length
@@ -142,6 +143,15 @@ def _invited(texts: _Words, inviter: Inviter) -> list[str]:
     return [text.format(organisation=organisation, sender=sender) for text in (subject, opening)]
 
 
+def _with_secret(
+    email: MailContent, secret: str, page: Fact | None, how_to_enter: str, command: str
+) -> MailContent:
+    """Add the button that opens `page`. Without a page, show the secret and say how to use it."""
+    if page:
+        return replace(email, page=page)
+    return replace(email, code=secret, remarks=(how_to_enter, command.format(code=secret), *email.remarks))
+
+
 def inviting(
     language: Language,
     secret: str,
@@ -161,20 +171,11 @@ def inviting(
     ignore, link = texts.not_me
     not_me = Fact(link, not_me_url) if asked and not_me_url else None
     remarks = [texts.once.format(time=length(language, minutes))]
-    if not page_url:
-        remarks[:0] = texts.enter_invitation, texts.by_command.format(code=secret)
     if asked:
         remarks.append(ignore if not_me else texts.ignore)
     page = Fact(texts.register, f"{page_url}/#/join?invitation={secret}") if page_url else None
-    return MailContent(
-        language,
-        subject,
-        opening,
-        remarks=tuple(remarks),
-        code="" if page else secret,
-        not_me=not_me,
-        page=page,
-    )
+    email = MailContent(language, subject, opening, remarks=tuple(remarks), not_me=not_me)
+    return _with_secret(email, secret, page, texts.enter_invitation, texts.by_command)
 
 
 def personal_invitation(
@@ -183,18 +184,11 @@ def personal_invitation(
     """Build the email that invites its recipient to take over the account `login`. The invitation expires in `minutes`."""
     texts = _WORDS[language]
     remarks = [texts.once.format(time=length(language, minutes))]
-    if not page_url:
-        remarks[:0] = texts.enter_invitation, texts.accept_command.format(code=secret)
     page = Fact(texts.choose_first, f"{page_url}/#/join?invitation={secret}") if page_url else None
     subject, opening = _invited(texts, inviter)
-    return MailContent(
-        language,
-        subject,
-        f"{opening} {texts.account_ready.format(login=login)}",
-        remarks=tuple(remarks),
-        code="" if page else secret,
-        page=page,
-    )
+    opening = f"{opening} {texts.account_ready.format(login=login)}"
+    email = MailContent(language, subject, opening, remarks=tuple(remarks))
+    return _with_secret(email, secret, page, texts.enter_invitation, texts.accept_command)
 
 
 def resetting(language: Language, secret: str, login: str, page_url: str) -> MailContent:
@@ -202,13 +196,9 @@ def resetting(language: Language, secret: str, login: str, page_url: str) -> Mai
     texts = _WORDS[language]
     subject, opening = texts.reset
     remarks = [texts.reset_once.format(time=length(language, RESET_MS // 60_000)), texts.reset_ignore]
-    if not page_url:
-        remarks[:0] = texts.enter_reset, texts.reset_command.format(code=secret)
     page = Fact(texts.choose, f"{page_url}/#/reset?code={secret}") if page_url else None
-    opening = opening.format(login=login)
-    return MailContent(
-        language, subject, opening, remarks=tuple(remarks), code="" if page else secret, page=page
-    )
+    email = MailContent(language, subject, opening.format(login=login), remarks=tuple(remarks))
+    return _with_secret(email, secret, page, texts.enter_reset, texts.reset_command)
 
 
 def applicants(language: Language, count: int) -> MailContent:

@@ -58,7 +58,7 @@ class AddressCodes:
         normalized = given.upper().translate(_READ_AS).encode(errors="replace")
         # Compare against every key, so that the timing does not reveal which one matched.
         matches = [
-            hmac.compare_digest(normalized, _plain(_code(key, user_id, address, epoch)))
+            hmac.compare_digest(normalized, _code(key, user_id, address, epoch).replace("-", "").encode())
             for key in self._keys.values()
         ]
         return any(matches)
@@ -88,10 +88,6 @@ class RefusalLinks:
 
 def _mac(key: bytes, text: str) -> str:
     return hashlib.blake2b(text.encode(), key=key, digest_size=16).hexdigest()
-
-
-def _plain(code: str) -> bytes:
-    return code.replace("-", "").encode()
 
 
 def _code(key: bytes, user_id: str, address: str, epoch: int) -> str:
