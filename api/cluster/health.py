@@ -21,7 +21,6 @@ from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.client_address import is_from_this_machine
 from deskraft.api.core.transport.responses import content_response, json_response
-from deskraft.api.delivery.events.hub import EventHub
 from deskraft.api.spaces.time_zones import zones_to_note
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER, opening_command
 from deskraft.node.leader_tasks import pending_seeds
@@ -32,7 +31,6 @@ from deskraft.wire.cluster import (
     LiveView,
     MemberStatus,
     PublicClusterView,
-    PublicMemberView,
     ReadyView,
     SightingsView,
     SightingView,
@@ -97,32 +95,8 @@ def _may_see_all(context: RequestContext) -> bool:
 
 
 def _public(status: ClusterStatus) -> PublicClusterView:
-    members = [
-        PublicMemberView(
-            member.id,
-            member.raft,
-            member.api,
-            member.role,
-            member.reachable,
-            member.match_index,
-            member.url,
-            member.program,
-            member.versions,
-        )
-        for member in status.members
-    ]
-    return PublicClusterView(
-        cluster=status.cluster,
-        node_id=status.node_id,
-        role=status.role,
-        leader_id=status.leader_id,
-        term=status.term,
-        commit_index=status.commit_index,
-        applied_index=status.applied_index,
-        digest=status.digest,
-        members=members,
-        version=status.version,
-    )
+    """Keep only the fields that `PublicClusterView` and its members declare."""
+    return msgspec.convert(status, PublicClusterView, from_attributes=True)
 
 
 def url_of(context: RequestContext, member: MemberStatus) -> str:
@@ -164,30 +138,25 @@ async def readyz(context: RequestContext, _: None) -> web.Response:
     """
     replica = context.services.replica
     reason = "The node is stopping." if replica.stopping else replica.not_ready_because()
-    if _allows_read_only(context) and reason in (NO_LEADER, READS_FAIL) and replica.state.bootstrapped:
+    allows_read_only = _has_header(context, ALLOW_HEADER, "read-only")
+    if allows_read_only and reason in (NO_LEADER, READS_FAIL) and replica.state.bootstrapped:
         reason = None
     if reason is None and _is_setting_up(context.services):
         reason = "the new cluster is being set up"
-    if reason is None and _requires_archive(context) and replica.archive.is_indexing(replica.state):
+    requires_archive = reason is None and _has_header(context, REQUIRE_HEADER, "archive")
+    if requires_archive and replica.archive.is_indexing(replica.state):
         reason = f"this node has indexed {replica.archive.indexed_rows} of the {replica.state.archive.mark.rows} rows of its archive"
     if reason is not None:
         raise ApiError("unavailable", reason)
     return json_response(ReadyView("ready"), replica.applied_index)
 
 
-def _requires_archive(context: RequestContext) -> bool:
-    """Return whether the request has `Deskraft-Require: archive`. Raises `ApiError` for any other value."""
-    required = context.request.headers.get(REQUIRE_HEADER)
-    if required not in (None, "archive"):
-        raise parameter_error(REQUIRE_HEADER, "must be archive")
-    return required is not None
-
-
-def _allows_read_only(context: RequestContext) -> bool:
-    allowed = context.request.headers.get(ALLOW_HEADER)
-    if allowed not in (None, "read-only"):
-        raise parameter_error(ALLOW_HEADER, "must be read-only")
-    return allowed is not None
+def _has_header(context: RequestContext, name: str, only_value: str) -> bool:
+    """Return whether the request has the header. Raises `ApiError` for any value but `only_value`."""
+    value = context.request.headers.get(name)
+    if value not in (None, only_value):
+        raise parameter_error(name, f"must be {only_value}")
+    return value is not None
 
 
 def _is_setting_up(services: Services) -> bool:
@@ -227,16 +196,7 @@ async def prometheus(context: RequestContext, _: None) -> web.Response:
     services = context.services
     if services.config.web.metrics is None:
         require_local_or_admin(context)
-    text = metrics.render(
-        services.metrics,
-        services.passwords,
-        services.features[EventHub],
-        services.replica,
-        services.collector,
-        services.loop_lag,
-        services.certificates,
-        services.backups,
-    )
+    text = metrics.render(services)
     return content_response(text.encode(), metrics.MEDIA_TYPE, services.replica.applied_index)
 
 

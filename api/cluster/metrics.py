@@ -7,19 +7,16 @@ paths), methods and statuses, so the number of series is bounded.
 import platform
 from collections.abc import Callable
 
-from deskraft.api.auth.password_hashing import PasswordHasher
+from deskraft.api.auth.services import Services
 from deskraft.api.cluster.expiries import own_expiries
-from deskraft.api.core.transport.metrics import RequestMetrics, header_lines, histogram_lines, value_lines
+from deskraft.api.core.transport.metrics import header_lines, histogram_lines, value_lines
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.asyncio_driver import PROGRAM
-from deskraft.node.backup.schedule import ScheduledBackups
 from deskraft.node.measured_core import Measurements
-from deskraft.node.replica import Replica
 from deskraft.node.runtime import logs
 from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.loop_lag import BUCKETS_SECONDS as LAG_BUCKETS_SECONDS
 from deskraft.node.runtime.loop_lag import LoopLag
-from deskraft.node.transport.certificates import Certificates
 from deskraft.statemachine.cluster.flags import PEER_TLS
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.state import State
@@ -29,21 +26,14 @@ from deskraft.wire.verdict import TIME_AHEAD_REMEDY, verdict_of
 MEDIA_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
 
-def render(
-    requests: RequestMetrics,
-    passwords: PasswordHasher,
-    streams: EventHub,
-    replica: Replica,
-    collector: Collector,
-    loop_lag: LoopLag,
-    certificates: Certificates,
-    backups: ScheduledBackups | None,
-) -> str:
+def render(services: Services) -> str:
     """Return the response body of `/metrics`."""
+    replica, certificates, backups = services.replica, services.certificates, services.backups
+    streams = services.features[EventHub]
     statistics, status = replica.statistics(), replica.status()
-    lines = requests.lines()
+    lines = services.metrics.lines()
     lines += value_lines(
-        "deskraft_password_queue", "gauge", "Passwords waiting to be hashed.", passwords.waiting
+        "deskraft_password_queue", "gauge", "Passwords waiting to be hashed.", services.passwords.waiting
     )
     lines += value_lines(
         "deskraft_idempotency_keys",
@@ -156,7 +146,7 @@ def render(
         "deskraft_peer_tls_required", "gauge", "Whether the log requires TLS of nodes.", required
     )
     lines += _measured_lines(replica.measurements)
-    lines += _pause_lines(collector, loop_lag)
+    lines += _pause_lines(services.collector, services.loop_lag)
     lines += _outbox_lines(replica.state)
     return "\n".join(lines) + "\n"
 

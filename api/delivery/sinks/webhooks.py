@@ -41,7 +41,6 @@ from deskraft.statemachine.delivery.sinks.model import (
     Sink,
     Webhook,
 )
-from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 from deskraft.wire.webhooks import WebhooksView, WebhookTestView, WebhookView, WebhookWithSecretView
@@ -157,7 +156,9 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
             )
         command = ReviseWebhook(sink.id, url, description, types, space_ids, sealed)
     outcome = await submit(context, command, body)
-    return _respond(context, outcome)
+    assert isinstance(outcome.result, Sink)
+    assert outcome.result.webhook is not None
+    return json_response(_view(context, outcome.result, outcome.result.webhook), context.index)
 
 
 @ROUTES.post(
@@ -292,12 +293,6 @@ def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:
     ]
     if errors:
         raise ApiError("invalid-body", errors=errors)
-
-
-def _respond(context: RequestContext, outcome: Outcome) -> web.Response:
-    assert isinstance(outcome.result, Sink)
-    assert outcome.result.webhook is not None
-    return json_response(_view(context, outcome.result, outcome.result.webhook), context.index)
 
 
 def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
