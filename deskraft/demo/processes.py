@@ -71,19 +71,12 @@ def log_progress(text: str) -> None:
     print(f"» {text}", flush=True)
 
 
-def start(
-    node_id: str,
-    config_path: Path,
-    log: Path,
-    environment: Mapping[str, str],
-    *options: str,
-    python: str = sys.executable,
-) -> Child:
+def start(node_id: str, config_path: Path, log: Path, environment: Mapping[str, str], *options: str) -> Child:
     """Start one node with its output going to its log."""
     if log.exists() and log.stat().st_size > MAX_LOG_BYTES:
         log.replace(log.with_name(f"{log.name}.1"))
     command = [
-        python,
+        sys.executable,
         "-m",
         "deskraft.console",
         "node",

@@ -74,8 +74,7 @@ def verify(
                     reports = [examine_backup(file, key)]
             reports[0].subject = str(path)
         except (StorageError, OSError) as error:
-            reports = [Examined(str(path))]
-            reports[0].faults.append(str(error))
+            reports = [Examined(str(path), faults=[str(error)])]
     report_and_check(reports)
 
 

@@ -27,7 +27,7 @@ from deskraft.node.delivery.security_stream import (
     is_security_sink,
     security_event,
 )
-from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, IsUrgent, SinkScheduler
+from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, IsUrgent, SinkScheduler, Wants
 from deskraft.node.delivery.transports import Delivery, Result
 from deskraft.statemachine.delivery.notifications.model import AnnounceReports
 from deskraft.statemachine.delivery.sinks.model import OpenSink, Sink, SinkKind
@@ -47,7 +47,6 @@ FROM_BEGINNING = frozenset({"broker", *SECURITY_KINDS})
 # failover causes.
 PACED_BY_TURNS = frozenset({"mail", "push"})
 
-Wants = Callable[[Sink, EventPosition, Event, State], bool]
 Render = Callable[[EventPosition, Event], Mapping[str, Any]]
 
 
@@ -130,9 +129,7 @@ class Outbox:
             if kind in self.wants and kind not in state.outbox.sinks and self._may_execute(kind, now):
                 actions.append(self._execute(kind, opening_command(kind)))
         actions += self._reports(state, month_at(now_ms), now)
-        for sink_id in [
-            dispatch_id for dispatch_id in self.dispatches if dispatch_id not in state.outbox.sinks
-        ]:
+        for sink_id in self.dispatches.keys() - state.outbox.sinks.keys():
             del self.dispatches[sink_id]
         for sink in state.outbox.sinks.values():
             if sink.kind in self.wants:

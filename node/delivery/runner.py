@@ -15,7 +15,8 @@ from typing import Protocol
 
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.delivery.cloudevents import Data, cloud_event, to_public_event
-from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox, Wants
+from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox
+from deskraft.node.delivery.sink_scheduler import Wants
 from deskraft.node.delivery.transports import (
     DELIVERY_SECONDS,
     Delivered,

@@ -100,11 +100,6 @@ class SinkScheduler:
         self._urgent = UrgentLane()
 
     @property
-    def in_flight(self) -> int:
-        """The number of running delivery attempts."""
-        return len(self._flying)
-
-    @property
     def kept(self) -> int:
         """The number of events and results held in memory, which stays bounded however slow the sink is."""
         return len(self._ahead) + len(self._results)

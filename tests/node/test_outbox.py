@@ -291,7 +291,7 @@ def test_broken_destination_delays_no_other_destination_and_uses_bounded_memory(
         heard = {place for sink_id, place in desk.heard if sink_id == "well"}
         assert {place for place in events if place in wanted(world, (0, 0))} <= heard
         for dispatch in desk.outbox.dispatches.values():
-            assert dispatch.in_flight <= MAX_WIDTH
+            assert len(dispatch._flying) <= MAX_WIDTH
             assert dispatch.kept <= 2 * MAX_AHEAD + 20 + MAX_WIDTH
         assert all(len(rows) <= 20 for rows in world.state.outbox.held.values())
     desk.run(600, step=1)

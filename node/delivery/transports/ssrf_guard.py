@@ -225,9 +225,7 @@ def target_of(text: str) -> Target:
         host, port = url.raw_host, url.port
     except ValueError:
         raise BadUrlError("not a URL") from None
-    if host is None:
-        raise BadUrlError("its host is neither a name nor a plain address")
-    plain = _plain_host(host)
+    plain = None if host is None else _plain_host(host)
     if plain is None:
         raise BadUrlError("its host is neither a name nor a plain address")
     if port is None or not 1 <= port <= 65535:
