@@ -3,7 +3,7 @@
 
 import { Problem } from "../../lib/api.js";
 import { rowButton } from "../../lib/components.js";
-import { arrange, el, fill, refill, setOutdated, withTimes } from "../../lib/dom.js";
+import { arrange, el, refill, setOutdated, withTimes } from "../../lib/dom.js";
 import { readFresh } from "../../lib/edits.js";
 import { translate } from "../../lib/i18n.js";
 import { api, spacePath } from "../../lib/requests.js";
@@ -116,12 +116,10 @@ export class Company {
     const coming = [
       ...new Map(shown.filter((each) => this.hoursLeft(each)).map((each) => [each.login, each])).values(),
     ];
-    const state = JSON.stringify(coming);
-    if (state === this.nearState) return;
-    this.nearState = state;
     this.near.hidden = !coming.length;
-    fill(
+    refill(
       this.near,
+      coming,
       el("span", { class: "quiet", "aria-hidden": "true", text: translate("book.sit-near") }),
       coming.map((person) => this.button(person, true)),
     );
@@ -129,7 +127,6 @@ export class Company {
 
   /** Build the button to sit near a colleague. A short button shows only the first name. */
   button(person, isShort = false) {
-    const click = () => this.sitNear(person);
     const name = nameOf(person);
     return button(
       [
@@ -137,7 +134,7 @@ export class Company {
         isShort && el("span", { "aria-hidden": "true", text: name.split(" ")[0] }),
         el("span", { class: isShort && "unseen", text: `${translate("book.sit-near")}: ${name}` }),
       ],
-      click,
+      () => this.sitNear(person),
       "",
       { title: name },
     );

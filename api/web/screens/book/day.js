@@ -202,20 +202,16 @@ export class Day {
     const ends = Date.parse(to);
     const first = this.slots.findIndex((slot) => slot.to > begins);
     if (first < 0 || this.slots[first].from >= ends) return null;
-    let last = first;
-    while (last + 1 < this.slots.length && this.slots[last + 1].from < ends) last += 1;
-    return [first, last];
+    return [first, this.slots.findLastIndex((slot) => slot.from < ends)];
   }
 
   /** Convert a row and a range of columns to the space, seat and time of a booking request. */
   place(row, first, last) {
-    const from = this.slots[first];
-    const to = this.slots[last];
     return {
       space_id: this.space.id,
       seat_id: this.rows[row].seat.id,
-      starts_at: from.starts_at,
-      ends_at: to.ends_at,
+      starts_at: this.slots[first].starts_at,
+      ends_at: this.slots[last].ends_at,
       slots: last - first + 1,
       here: first === this.running,
     };
@@ -233,12 +229,8 @@ export class Day {
     const row = this.rowOf.get(place.seat_id);
     const first = this.slots.findIndex(({ from }) => from === Date.parse(place.starts_at));
     const last = first + (place.slots || this.slotsOf(place)) - 1;
-    return row === undefined ||
-      first < 0 ||
-      last >= this.slots.length ||
-      (place.space_id && place.space_id !== this.space.id)
-      ? null
-      : { row, first, last };
+    const isHere = row !== undefined && (!place.space_id || place.space_id === this.space.id);
+    return isHere && first >= 0 && last < this.slots.length ? { row, first, last } : null;
   }
 
   /** Return whether somebody else has any part of a seat and time on this day. */

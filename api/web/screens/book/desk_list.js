@@ -22,10 +22,7 @@ export class DeskList {
 
   /** Create the list. `press(row, byKey)` is called when the user activates a desk button; `byKey` is true for the keyboard. */
   constructor(press) {
-    this.press = (row, { detail }) => {
-      this.pressed = row;
-      press(row, detail === 0);
-    };
+    this.press = press;
     this.node = el("div", { class: "book-list", role: "group", "aria-label": translate("book.seats") });
   }
 
@@ -65,14 +62,13 @@ export class DeskList {
   build(row) {
     const { seat } = this.day.rows[row];
     const features = featuresOf(this.day.space, seat);
+    const click = ({ detail }) => {
+      this.pressed = row;
+      this.press(row, detail === 0);
+    };
     const tile = el(
       "button",
-      {
-        type: "button",
-        class: "book-tile",
-        data: { seat: seat.id },
-        on: { click: (event) => this.press(row, event) },
-      },
+      { type: "button", class: "book-tile", data: { seat: seat.id }, on: { click } },
       el("b", { text: seat.label }),
       el("span", {}),
       features && el("small", { text: features }),

@@ -11,7 +11,7 @@ import { follow, onReset } from "../../lib/event_stream.js";
 import { Listeners } from "../../lib/listeners.js";
 import { user } from "../../lib/session.js";
 import { inZone, isLive, spaceOf, spaces, spread } from "../../lib/spaces.js";
-import { daysAfter } from "../../lib/time.js";
+import { DAY_MS, daysAfter } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 import { clearShownData, setShownData } from "../../lib/waiting.js";
 import { readSlots } from "./availability.js";
@@ -32,7 +32,6 @@ const JITTER_MS = 15_000; // A random delay, so that browsers do not all refetch
 const SLOT_SPREADS = 3; // A large space adds the usual spread for each of the three requests.
 const RETRY_MS = 5_000;
 const LONGEST_DAYS = 8; // A booking that overlaps a day has begun at most this many days before.
-const DAY_MS = 86_400_000;
 
 /** Rethrow an error, unless it is an outage that the header already announces. */
 function ignoreOutage(problem) {

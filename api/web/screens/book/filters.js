@@ -6,6 +6,7 @@ import { translate } from "../../lib/i18n.js";
 import { searchKey } from "../../lib/search.js";
 import { conditionText, fieldsOf, fits } from "../../lib/spaces.js";
 import { button } from "../../lib/ui.js";
+import { checkChip } from "./labels.js";
 
 const SEARCH_FROM = 20; // The search field is shown only if there are more desks than this.
 
@@ -93,11 +94,6 @@ export class Filters {
     };
   }
 
-  /** Return the required attributes and custom field conditions as text, or "" if there are none. */
-  describe(space) {
-    return havingText(space, this.having());
-  }
-
   /** Render the filter controls that apply to this space's seats. */
   draw(space, seatCount) {
     this.search.hidden = seatCount <= SEARCH_FROM;
@@ -115,14 +111,7 @@ export class Filters {
     for (const value of obsolete) this.wanted.delete(value);
     fill(
       this.node,
-      offered.map(([value, text]) =>
-        el(
-          "label",
-          { class: "book-chip" },
-          el("input", { type: "checkbox", value, checked: this.wanted.has(value) }),
-          text,
-        ),
-      ),
+      offered.map(([value, text]) => checkChip(text, { value, checked: this.wanted.has(value) })),
       lists.map(([[, name], ...options]) =>
         choice(
           [["", translate("book.has-any", { name })], ...options],

@@ -263,11 +263,8 @@ export class Grid {
 
   click(event) {
     const at = this.at(event.target);
-    if (!at || this.dragged) {
-      this.dragged = false;
-      return;
-    }
-    this.pick(...at);
+    if (at && !this.dragged) this.pick(...at);
+    this.dragged = false;
   }
 
   /** Handle a click or tap on a cell: start a selection, extend it to this cell, or clear a single-cell selection. */
@@ -278,19 +275,17 @@ export class Grid {
     }
     const { chosen } = this;
     if (chosen?.row === row && !this.state.isSuggested) {
-      const inside = chosen.first <= column && column <= chosen.last;
+      const inside = covers(chosen, row, column);
       if (inside && chosen.first === chosen.last) {
         this.anchor = null;
         this.state.dismiss();
         return;
       }
-      if (!inside) {
-        const from = column > chosen.last ? chosen.first : chosen.last;
-        if (this.reaches(row, from, column)) {
-          this.anchor = from;
-          this.stretch(row, from, column);
-          return;
-        }
+      const from = column > chosen.last ? chosen.first : chosen.last;
+      if (!inside && this.reaches(row, from, column)) {
+        this.anchor = from;
+        this.stretch(row, from, column);
+        return;
       }
     }
     this.anchor = column;
@@ -369,7 +364,7 @@ export class Grid {
 
   grow(row, column, step) {
     const { chosen } = this;
-    if (chosen?.row !== row || this.anchor === null || column < chosen.first || column > chosen.last) {
+    if (!chosen || this.anchor === null || !covers(chosen, row, column)) {
       if (!this.state.can(row, column)) return;
       this.anchor = column;
     }

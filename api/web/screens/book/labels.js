@@ -49,6 +49,10 @@ export const legendOf = (states) =>
     ),
   );
 
+/** Build a checkbox that looks like a chip. `input` has its attributes. */
+export const checkChip = (text, input) =>
+  el("label", { class: "book-chip" }, el("input", { type: "checkbox", ...input }), text);
+
 /** Name a slot of a Day by its start, with the weekday or the UTC offset where the time alone is ambiguous. */
 export const slotName = ({ starts_at: start, isOnLaterDate, needsOffset }) =>
   [isOnLaterDate && weekdayOf(start), timeName(start), needsOffset && offsetOf(start)]

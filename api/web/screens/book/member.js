@@ -75,15 +75,14 @@ export class Member {
   /** Let a deputy switch to a represented person, and keep the week and this tab on the chosen person. */
   offerOtherWeeks(state) {
     const { preferences, week } = this;
-    const forWhom = preferences?.forWhom(week.whom);
+    const forWhom = preferences?.forWhom(state);
     if (!forWhom) return;
     forWhom.ariaLabel = translate("week.whose");
-    forWhom.addEventListener("change", () => state.setWhom(forWhom.value));
     state.onChange(({ cause }) => {
       if (cause !== "person") return;
       actFor(state.whom);
       forWhom.value = state.whom;
-      week.show(week.spaceId, state.whom);
+      week.show(state.whom);
     });
     week.choices.append(forWhom);
   }

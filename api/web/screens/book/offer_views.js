@@ -10,6 +10,7 @@ import { dateOf, hoursName } from "../../lib/time.js";
 import { busy, button, spinner } from "../../lib/ui.js";
 import { costLine, waitlistCostText } from "../passes/cost.js";
 import { closeButton, noteLine, noteTexts, title } from "./bar_parts.js";
+import { havingText } from "./filters.js";
 import { otherSpaces } from "./finder.js";
 import { featuresOf, whatOf } from "./labels.js";
 import { repeatChoice } from "./repeat.js";
@@ -69,7 +70,7 @@ export function deskView(offer, context) {
       again?.panel,
       stage.jump,
       hasTeam && extras,
-      hasOptions && ownerChoice(context),
+      hasOptions && member.preferences?.forWhom(state),
       confirm,
       notes,
       offer.move && memberParts.moveOffer(offer.move, context, terms),
@@ -87,16 +88,6 @@ export function deskView(offer, context) {
  */
 const warnings = ({ notes }, place, context) =>
   [...noteTexts(notes, context), passNeededText(place)].filter(Boolean).map((text) => noteLine(text, "warn"));
-
-/**
- * Build a deputy's dropdown of the people whom the deputy represents.
- * @param {Context} context
- */
-function ownerChoice({ member, state }) {
-  const select = member?.preferences?.forWhom(state.whom);
-  select?.addEventListener("change", () => state.setWhom(select.value));
-  return select;
-}
 
 /**
  * Build the button to sit near the colleague whose desk the user has tapped, or return null.
@@ -170,8 +161,7 @@ function spaceButtons({ stage, state }) {
  * @param {Context} context
  * @param {any[]} waits
  */
-function waitButtons(context, waits) {
-  const { actions, stage, state } = context;
+function waitButtons({ actions, member, stage, state }, waits) {
   const { choice, day, space, time } = state;
   // Skip the slot in progress, because the waitlist rejects slots that have started.
   const later = time.here
@@ -185,12 +175,12 @@ function waitButtons(context, waits) {
   /** @param {string | null} seatId */
   const wait = (seatId) => actions.join({ ...later, seat_id: seatId, having: stage.filters.having() });
   const pickedId = choice.seatIn(space);
-  const what = stage.filters.describe(space);
+  const what = havingText(space, stage.filters.having());
   const cost = waitlistCostText({ ...time, seat_id: pickedId });
   return el(
     "div",
     { class: "book-options" },
-    ownerChoice(context),
+    member?.preferences?.forWhom(state),
     Boolean(pickedId) &&
       !covering.some((entry) => entry.seat_id === pickedId) &&
       button(translate("book.wait-seat"), () => wait(pickedId), "quiet", { data: { writes: pickedId } }),

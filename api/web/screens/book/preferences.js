@@ -27,11 +27,12 @@ export class Preferences {
   }
 
   /** Build the dropdown of people for whom the user may book, or return null if there are none. */
-  forWhom(chosen) {
+  forWhom(state) {
     if (!this.represents.length) return null;
     const others = this.represents.map(({ id }) => [id, this.forOther(id)]);
-    return choice([["", translate("book.for-me")], ...others], chosen, {
+    return choice([["", translate("book.for-me")], ...others], state.whom, {
       "aria-label": translate("book.for"),
+      on: { change: ({ target }) => state.setWhom(target.value) },
     });
   }
 

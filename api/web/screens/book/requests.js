@@ -3,7 +3,6 @@
 import { MAX_PAGE } from "../../lib/facts.js";
 import { api, bookingPath, filled } from "../../lib/requests.js";
 import { isLive } from "../../lib/spaces.js";
-import { clock, dateOf } from "../../lib/time.js";
 
 export const wish = ({ space_id, seat_id, starts_at, slots }, whom) =>
   filled({ space_id, seat_id, starts_at, slots, user_id: whom });
@@ -23,22 +22,6 @@ export function requestFor(place, { repeat, moving, whom }) {
 /** Return a copy of the parameters without empty strings and empty lists. */
 export const only = (having) =>
   Object.fromEntries(Object.entries(having).filter(([, wanted]) => wanted.length));
-
-/**
- * Fetch free seats at the given local time in a space, ranked by the user's habits and favourites. `scope` has the
- * `space_id`, and may have a username to sit `near`.
- */
-export async function best({ starts_at: from, slots, here }, having, scope) {
-  const { items } = await api.get("/api/v1/suggestions", {
-    ...scope,
-    here,
-    date: dateOf(from),
-    time: clock(from),
-    slots,
-    ...only(having), // URLSearchParams joins arrays with commas.
-  });
-  return items;
-}
 
 /**
  * Fetch the bookings of the user, or of the represented person `whom`, in all spaces between two dates, and their waitlist entries in one. Return {bookings,

@@ -138,7 +138,8 @@ export class BookState {
 
   /** The recurrence rule, or "" for a single booking. */
   get repeat() {
-    return this.#startsNow() ? "" : this.#repeat;
+    const startsNow = this.#hours !== null && this.#hours.first === this.day.running;
+    return startsNow ? "" : this.#repeat;
   }
 
   /** The duration that the user set in the time control, in slots. A click on the timeline selects as many. */
@@ -457,10 +458,6 @@ export class BookState {
   }
 
   // Deriving the offer.
-
-  #startsNow() {
-    return this.#hours !== null && this.#hours.first === this.day.running;
-  }
 
   #match() {
     this.#matchingRows = this.day.rows.flatMap(({ seat }, row) => (this.#wants(seat) ? [row] : []));

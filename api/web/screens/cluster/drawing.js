@@ -3,6 +3,7 @@
 // by colour alone.
 
 import { clear, el, svg } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
 
 const [WIDTH, HEIGHT] = [340, 270];
 const RADIUS = 94;
@@ -23,14 +24,11 @@ export function ring(name) {
     links,
     nodes,
   );
-  /** @type {{ ids: string, nodes: Map<string, any>, links: any[] }} */
-  const drawn = { ids: "", nodes: new Map(), links: [] };
+  let drawnIds = "";
+  /** @type {any[]} The parts of each member, in the order of the members. */
+  let drawn = [];
 
   function arrange(members) {
-    clear(links);
-    clear(nodes);
-    drawn.nodes.clear();
-    drawn.links = [];
     const size = members.length > SMALL_RING + 2 ? 26 : 34;
     const places = members.map((_, at) => {
       const angle = -Math.PI / 2 + (2 * Math.PI * at) / members.length;
@@ -41,50 +39,43 @@ export function ring(name) {
             HEIGHT / 2 + (members.length === SMALL_RING ? 31 : 8) + RADIUS * Math.sin(angle),
           ];
     });
-    members.forEach((member, at) => {
+    clear(links);
+    clear(nodes);
+    return members.map(({ id }, at) => {
       const [x, y] = places[at];
       const crown = svg("path", { class: "crown", d: CROWN, transform: `translate(0 ${-size - 9})` });
       const cross = svg("path", { class: "cross", d: `M${size * 0.55} ${-size - 1} l10 10 m0 -10 l-10 10` });
       const circle = svg("circle", { r: size });
-      const label = svg("text", {
-        dy: "-.05em",
-        text: member.id.length > 6 ? `${member.id.slice(0, 5)}…` : member.id,
-      });
+      const label = svg("text", { dy: "-.05em", text: id.length > 6 ? `${id.slice(0, 5)}…` : id });
       const role = svg("text", { class: "role", dy: "1.5em" });
-      drawn.nodes.set(member.id, {
+      const node = svg(
+        "g",
+        { class: "node", transform: `translate(${x} ${y})` },
+        circle,
+        crown,
+        cross,
+        label,
         role,
-        node: svg(
-          "g",
-          { class: "node", transform: `translate(${x} ${y})` },
-          circle,
-          crown,
-          cross,
-          label,
-          role,
-        ),
-      });
-      for (const [before, other] of members.slice(0, at).entries()) {
-        const line = svg("line", { x1: x, y1: y, x2: places[before][0], y2: places[before][1] });
-        drawn.links.push({ line, one: member.id, other: other.id });
-      }
+      );
+      const lines = places.slice(0, at).map(([x2, y2]) => svg("line", { x1: x, y1: y, x2, y2 }));
+      nodes.append(node);
+      links.append(...lines);
+      return { node, role, lines };
     });
-    links.append(...drawn.links.map((each) => each.line));
-    nodes.append(...[...drawn.nodes.values()].map((each) => each.node));
   }
 
   function update(members, linked, roleName, details) {
     const ids = members.map((each) => each.id).join(" ");
-    if (ids !== drawn.ids) arrange(members);
-    drawn.ids = ids;
-    for (const member of members) {
-      const { node, role } = drawn.nodes.get(member.id);
+    if (ids !== drawnIds) drawn = arrange(members);
+    drawnIds = ids;
+    for (const [at, member] of members.entries()) {
+      const { node, role, lines } = drawn[at];
       node.dataset.role = member.role;
       role.textContent = roleName(member);
-    }
-    const heard = (id) => members.some((each) => each.id === id && each.heard);
-    for (const { line, one, other } of drawn.links) {
-      const broken = !heard(one) || !heard(other) || linked(one, other) === false;
-      line.dataset.link = broken ? "broken" : "healthy";
+      for (const [before, other] of members.slice(0, at).entries()) {
+        const broken = !member.heard || !other.heard || linked(member.id, other.id) === false;
+        lines[before].dataset.link = broken ? "broken" : "healthy";
+      }
     }
     box.setAttribute("aria-label", details);
   }
@@ -93,8 +84,8 @@ export function ring(name) {
 }
 
 /**
- * Build a sparkline of the last `length` readings, with a text for the latest value. `update(values, text)` redraws it;
- * a null value leaves a gap. The sparkline is hidden while it has no line above zero to show.
+ * Build a sparkline of the last `length` readings, with a text for the latest value.
+ * `add(value, textOf)` appends one, and null leaves a gap. It is hidden while it has no line above zero.
  */
 export function sparkline(title, length) {
   const area = svg("path", { class: "area" });
@@ -109,7 +100,6 @@ export function sparkline(title, length) {
       viewBox: `0 0 ${LINE_WIDTH} ${LINE_HEIGHT}`,
       preserveAspectRatio: "none",
       "aria-hidden": "true",
-      focusable: "false",
     },
     ground,
     area,
@@ -124,9 +114,11 @@ export function sparkline(title, length) {
     words,
     box,
   );
+  let values = [];
 
-  function update(values, text) {
-    words.textContent = text;
+  function add(last, textOf) {
+    values = [...values, last].slice(-length);
+    words.textContent = last === null ? translate("cluster.unknown") : textOf(last);
     whole.hidden = !values.some((value, at) => at > 0 && value > 0 && values[at - 1] !== null);
     const top = Math.max(1, ...values.filter((each) => each !== null)) * 1.1;
     const x = (at) =>
@@ -138,22 +130,13 @@ export function sparkline(title, length) {
       if (at === 0 || values[at - 1] === null) chunks.push([]);
       chunks.at(-1).push([x(at).toFixed(1), y(value).toFixed(1)]);
     });
-    line.setAttribute(
-      "d",
-      chunks.map((chunk) => `M${chunk.map((each) => each.join(" ")).join("L")}`).join(""),
-    );
-    area.setAttribute(
-      "d",
-      chunks
-        .map(
-          (chunk) =>
-            `M${chunk[0][0]} ${LINE_HEIGHT}L${chunk.map((each) => each.join(" ")).join("L")}L${chunk.at(-1)[0]} ${LINE_HEIGHT}Z`,
-        )
-        .join(""),
-    );
-    const last = values.at(-1) ?? null;
+    const points = (chunk) => chunk.map((each) => each.join(" ")).join("L");
+    const outline = (chunk) =>
+      `M${chunk[0][0]} ${LINE_HEIGHT}L${points(chunk)}L${chunk.at(-1)[0]} ${LINE_HEIGHT}Z`;
+    line.setAttribute("d", chunks.map((chunk) => `M${points(chunk)}`).join(""));
+    area.setAttribute("d", chunks.map(outline).join(""));
     dot.setAttribute("d", last === null ? "" : `M${x(values.length - 1)} ${y(last)}h0`);
   }
 
-  return { whole, update };
+  return { whole, add };
 }

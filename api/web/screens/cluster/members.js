@@ -2,7 +2,7 @@
 
 import { rowButton } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { el, fill } from "../../lib/dom.js";
+import { arrange, el, fill } from "../../lib/dom.js";
 import { language, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { isAdmin } from "../../lib/session.js";
@@ -21,27 +21,13 @@ const rounded = (value, digits) =>
  * `note(null)` a gap.
  */
 export function readings() {
-  /** @type {any[][]} */
-  const [rates, times] = [[], []];
   const rate = sparkline(translate("cluster.perSecond"), READINGS);
   const time = sparkline(translate("cluster.latency"), READINGS);
-  const push = (values, value) => {
-    values.push(value ?? null);
-    if (values.length > READINGS) values.shift();
-  };
+  const figure = (value) => rounded(value, value < 10 ? 1 : 0);
   function note(reading) {
-    push(rates, reading?.perSecond);
-    push(times, reading?.milliseconds);
-    const [perSecond, milliseconds] = [rates.at(-1), times.at(-1)];
-    rate.update(
-      rates,
-      perSecond === null ? translate("cluster.unknown") : rounded(perSecond, perSecond < 10 ? 1 : 0),
-    );
-    time.update(
-      times,
-      milliseconds === null
-        ? translate("cluster.unknown")
-        : translate("cluster.milliseconds", { value: rounded(milliseconds, milliseconds < 10 ? 1 : 0) }),
+    rate.add(reading?.perSecond ?? null, figure);
+    time.add(reading?.milliseconds ?? null, (value) =>
+      translate("cluster.milliseconds", { value: figure(value) }),
     );
   }
   return { box: el("div", { class: "readings" }, rate.whole, time.whole), note };
@@ -64,14 +50,9 @@ export function memberCards() {
   let cards = new Map();
 
   function update(now, loads, bases) {
-    const ids = now.members.map((each) => each.id);
-    if (ids.join(" ") !== [...cards.keys()].join(" ")) {
-      cards = new Map(ids.map((id) => [id, cards.get(id) ?? card(id)]));
-      fill(
-        list,
-        [...cards.values()].map((each) => each.box),
-      );
-    }
+    cards = new Map(now.members.map(({ id }) => [id, cards.get(id) ?? card(id)]));
+    const boxes = [...cards.values()].map((each) => each.box);
+    arrange(list, boxes);
     for (const member of now.members)
       cards.get(member.id).update(member, loads[member.id] ?? null, bases[member.id] ?? null);
   }
@@ -85,12 +66,9 @@ function card(id) {
   const program = el("b", { class: "numbers" });
   const lag = el("b", { class: "numbers" });
   const disk = el("b", { class: "numbers" });
-  const room = el(
-    "p",
-    { class: "lag", hidden: true },
-    el("span", { class: "quiet", text: translate("cluster.disk") }),
-    disk,
-  );
+  const fact = (name, value) =>
+    el("p", { class: "lag" }, el("span", { class: "quiet", text: translate(`cluster.${name}`) }), value);
+  const room = fact("disk", disk);
   const unseen = el("p", { class: "quiet", text: translate("cluster.notAsked"), hidden: true });
   const load = readings();
   let base = null;
@@ -115,8 +93,8 @@ function card(id) {
     "li",
     { class: "card", data: { member: id } },
     el("header", {}, el("h3", { text: id }), role, address),
-    el("p", { class: "lag" }, el("span", { class: "quiet", text: translate("cluster.program") }), program),
-    el("p", { class: "lag" }, el("span", { class: "quiet", text: translate("cluster.lag") }), lag),
+    fact("program", program),
+    fact("lag", lag),
     room,
     unseen,
     actions,

@@ -72,11 +72,7 @@ export function picture(answers) {
   const leader =
     statuses.filter((each) => each.role === "leader").sort((one, other) => other.term - one.term)[0] ?? null;
   const term = Math.max(...statuses.map((each) => each.term));
-  const believed =
-    statuses
-      .filter((each) => each.term === term)
-      .map((each) => each.leader_id)
-      .find((each) => each !== null) ?? null;
+  const believed = statuses.find((each) => each.term === term && each.leader_id !== null)?.leader_id ?? null;
   const leaderId = leader && leader.term === term ? leader.node_id : believed;
   const commit = Math.max(...statuses.map((each) => each.commit_index));
   const members = newest.members.map((seat) => member(seat, answers, statuses, leader, leaderId, commit));
@@ -170,6 +166,9 @@ function member(seat, answers, statuses, leader, leaderId, commit) {
   const match =
     leader?.members.find((each) => each.id === seat.id)?.match_index ?? self?.applied_index ?? null;
   const voter = seat.voter ?? seat.role !== "learner"; // Only responses to administrators include `voter`.
+  let role = voter ? "follower" : "learner";
+  if (self?.role === "candidate") role = "candidate";
+  if (seat.id === leaderId) role = "leader";
   return {
     id: seat.id,
     api: seat.api,
@@ -181,15 +180,7 @@ function member(seat, answers, statuses, leader, leaderId, commit) {
     heard,
     answers: self !== null,
     leads: heard && seat.id === leaderId,
-    role: !heard
-      ? "silent"
-      : seat.id === leaderId
-        ? "leader"
-        : self?.role === "candidate"
-          ? "candidate"
-          : voter
-            ? "follower"
-            : "learner",
+    role: heard ? role : "silent",
     lag: heard && match !== null ? Math.max(0, commit - match) : null,
   };
 }

@@ -8,7 +8,7 @@ import { localMoment, localText, timeName, zoneHere, zoneName } from "../../lib/
 const SHOWN_SIGHTINGS = 12;
 const LOOKS = { healthy: "well", attention: "worn", degraded: "worn", uncertain: "worn", unknown: "worn" };
 const REMEDY_PAGES = { authority: NEW_AUTHORITY_PAGE, certificate: RENEWAL_PAGE };
-const UNIT_SECONDS = { day: 86_400, hour: 3_600, minute: 60 };
+const UNIT_SECONDS = { day: 86_400, hour: 3_600, minute: 60, second: 1 };
 
 /** Show the name of a verdict's state in `box`, with a text that explains it. */
 export function drawHealth(box, state, text) {
@@ -24,11 +24,10 @@ export function drawHealth(box, state, text) {
 
 /** Explain a node's verdict: the problems first, and then how many nodes may fail. */
 export function verdictText(verdict) {
-  const kinds = new Set(verdict.problems.map((problem) => problem.kind));
-  const sentences = [...kinds].map((kind) => {
-    const ids = verdict.problems.filter((problem) => problem.kind === kind).map((problem) => problem.node_id);
-    return translate(`cluster.problem.${kind}`, { who: ids.join(", ") });
-  });
+  const kinds = Map.groupBy(verdict.problems, (problem) => problem.kind);
+  const sentences = [...kinds].map(([kind, problems]) =>
+    translate(`cluster.problem.${kind}`, { who: problems.map((problem) => problem.node_id).join(", ") }),
+  );
   // Only administrators see which disks are low.
   if (verdict.condition?.low_disks && !kinds.has("disk-low"))
     sentences.push(translate("cluster.lowDisks", { number: verdict.condition.low_disks }));
@@ -52,12 +51,9 @@ function toleranceText(verdict) {
 }
 
 function durationName(seconds) {
-  const [unit, length] = Object.entries(UNIT_SECONDS).find(([, size]) => seconds >= 2 * size) ?? [
-    "second",
-    1,
-  ];
+  const unit = Object.keys(UNIT_SECONDS).find((name) => seconds >= 2 * UNIT_SECONDS[name]) ?? "second";
   const format = new Intl.NumberFormat(language(), { style: "unit", unit, unitDisplay: "long" });
-  return format.format(Math.round(seconds / length));
+  return format.format(Math.round(seconds / UNIT_SECONDS[unit]));
 }
 
 /** Warn of the nodes' expiring certificates, in one paragraph for each remedy. */
@@ -94,41 +90,27 @@ function expiryText(kind, expiries) {
 export function drawFacts(facts, now, agreed, at) {
   const copies = agreed ?? "unknown";
   const hint = copies !== "equal" && translate(`cluster.${copies}Hint`, { index: at });
-  fillFacts(facts, [
-    [translate("cluster.leaderTitle"), now.leaderId ?? translate("cluster.nobody")],
-    [translate("cluster.digests"), translate(`cluster.${copies}`), hint, agreed],
-  ]);
+  const leader = fact(translate("cluster.leaderTitle"), now.leaderId ?? translate("cluster.nobody"));
+  fill(facts, leader, fact(translate("cluster.digests"), translate(`cluster.${copies}`), hint, agreed));
 }
 
 /** Fill the folded list with the numbers that only an upgrade or a bug report needs. */
 export function drawInternals(facts, now) {
   const unknown = translate("cluster.unknown");
-  fillFacts(facts, [
-    [translate("cluster.version"), now.version],
-    [translate("cluster.term"), now.term],
-    [translate("cluster.commit"), now.commit],
-    [translate("cluster.page"), document.documentElement.dataset.program || unknown],
-    ...now.members.map((member) => [member.id, member.program ? translate("cluster.runs", member) : unknown]),
-  ]);
-}
-
-function fillFacts(facts, details) {
   fill(
     facts,
-    details.map(([title, value, more, how]) =>
-      el(
-        "div",
-        {},
-        el("dt", { text: title }),
-        el(
-          "dd",
-          { class: "numbers", data: how ? { copies: how } : {} },
-          String(value),
-          more && el("small", { class: "quiet", text: more }),
-        ),
-      ),
+    ["version", "term", "commit"].map((name) => fact(translate(`cluster.${name}`), now[name])),
+    fact(translate("cluster.page"), document.documentElement.dataset.program || unknown),
+    now.members.map((member) =>
+      fact(member.id, member.program ? translate("cluster.runs", member) : unknown),
     ),
   );
+}
+
+function fact(title, value, hint, copies) {
+  const more = hint && el("small", { class: "quiet", text: hint });
+  const details = el("dd", { class: "numbers", "data-copies": copies }, String(value), more);
+  return el("div", {}, el("dt", { text: title }), details);
 }
 
 /** Fill `box` with the events that one node has observed. */

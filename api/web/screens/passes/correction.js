@@ -1,12 +1,12 @@
 // The dialog in which staff correct a balance, or one pack or month of it.
 
-import { choice, el, find } from "../../lib/dom.js";
+import { choiceOf, el, find } from "../../lib/dom.js";
 import { check, field, fieldset, form, textInput } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { daysAfter } from "../../lib/time.js";
-import { amountInput, amountOf } from "./grant_fields.js";
+import { amountInput, amountOf, fieldPair } from "./grant_fields.js";
 import { holderOf, holderText, termsText } from "./parts.js";
 
 /** Return the parts of a balance, as {text, terms}. `terms` are the fields by which a correction names the part. */
@@ -47,14 +47,8 @@ function partChoice(balance) {
 /** Open the dialog. Resolves with the correction's ledger entry, or with nothing if the dialog is dismissed. */
 export function correct(balance) {
   const { unit } = balance;
-  const sign = choice(
-    [
-      ["-1", translate("passes.take")],
-      ["1", translate("admin.add")],
-    ],
-    "-1",
-    { name: "sign" },
-  );
+  const signName = (sign) => translate(sign < 0 ? "passes.take" : "admin.add");
+  const sign = choiceOf([-1, 1], signName, -1, { name: "sign" });
   const amount = amountInput();
   const part = partChoice(balance);
   const reason = textInput("reason", { required: true });
@@ -63,12 +57,7 @@ export function correct(balance) {
     send: translate("passes.correct"),
     content: [
       el("p", { text: translate("passes.left", { amount: amountText(balance.balance, unit) }) }),
-      el(
-        "div",
-        { class: "passes-fields" },
-        field(translate("passes.change"), sign),
-        field(translate(`passes.unit.${unit}`), amount),
-      ),
+      fieldPair(field(translate("passes.change"), sign), field(translate(`passes.unit.${unit}`), amount)),
       part.node,
       field(translate("admin.reason"), reason, translate("passes.reasonHint")),
     ],

@@ -1,14 +1,16 @@
 // The form fields that describe a grant of passes: a pack or a monthly plan.
 
 import { ValidationError } from "../../lib/components.js";
-import { choice, el } from "../../lib/dom.js";
+import { choiceOf, el, noteLine } from "../../lib/dom.js";
 import { PASS_UNITS } from "../../lib/facts.js";
-import { check, field, folded, textInput } from "../../lib/forms.js";
+import { check, field, folded, textInput, whenChanged } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { numberInput, parseNumber } from "../../lib/number_input.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { dateInput } from "../../lib/pickers.js";
 import { earliestToday } from "../../lib/time.js";
+
+export const fieldPair = (...fields) => el("div", { class: "passes-fields" }, fields);
 
 export const amountInput = () =>
   numberInput({ name: "amount", required: true, min: 0, max: 100_000, isDecimal: true });
@@ -37,19 +39,19 @@ function startOf({ value }) {
  * optional fields are folded. `read()` returns the grant's body without its holder.
  */
 export function grantFields(preset) {
-  const units = PASS_UNITS.map((name) => [name, translate(`passes.unit.${name}`)]);
-  const unit = choice(units, preset.unit, { name: "unit" });
+  const unit = choiceOf(PASS_UNITS, (name) => translate(`passes.unit.${name}`), preset.unit, {
+    name: "unit",
+  });
   const amount = amountInput();
   amount.value = preset.amount ?? "";
   const monthly = el("input", { type: "checkbox", name: "monthly" });
-  const monthlyHint = el("p", { class: "note", text: translate("passes.monthlyHint"), hidden: true });
+  const monthlyHint = noteLine(translate("passes.monthlyHint"));
   const validUntil = dateInput({ name: "valid_until" });
   const validity = field(translate("passes.expires"), validUntil, translate("passes.expiresHint"));
   const startsOn = dateInput({ name: "starts_on" });
   const start = field(translate("passes.startsOn"), startsOn, translate("passes.startsOnHint"));
-  start.hidden = true;
   const reason = textInput("reason", { required: false });
-  monthly.addEventListener("change", () => {
+  whenChanged([monthly], () => {
     validity.hidden = monthly.checked;
     monthlyHint.hidden = !monthly.checked;
     start.hidden = !monthly.checked;
@@ -61,15 +63,14 @@ export function grantFields(preset) {
     validity,
     field(translate("passes.note"), reason, translate("passes.noteHint")),
   ];
-  const pair = (...fields) => el("div", { class: "passes-fields" }, fields);
   return {
     nodes: preset.isBrief
       ? [
-          pair(field(translate(`passes.unit.${preset.unit}`), amount), plan),
+          fieldPair(field(translate(`passes.unit.${preset.unit}`), amount), plan),
           folded(translate("passes.details"), details),
         ]
       : [
-          pair(field(translate("passes.amount"), amount), field(translate("passes.what"), unit)),
+          fieldPair(field(translate("passes.amount"), amount), field(translate("passes.what"), unit)),
           plan,
           details,
         ],

@@ -1,7 +1,7 @@
 // The link from "My bookings" to the user's passes.
 
 import { actingFor } from "../../lib/acting.js";
-import { el } from "../../lib/dom.js";
+import { linkButton } from "../../lib/components.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
@@ -13,19 +13,11 @@ import { requiresPasses } from "./cost.js";
  * rechecks that.
  */
 export function passesLink() {
-  const node = el("a", {
-    class: "button quiet",
-    href: hash("mine/passes"),
-    text: translate("passes.mine"),
-    hidden: true,
-  });
+  const node = linkButton(translate("passes.mine"), hash("mine/passes"), "quiet");
+  node.hidden = true;
+  const hasPasses = async () => (await api.get("/api/v1/me/passes?limit=1")).balances.length > 0;
   const update = async () => {
-    node.hidden =
-      Boolean(actingFor()) ||
-      !(
-        (await spaces([])).some(requiresPasses) ||
-        (await api.get("/api/v1/me/passes?limit=1")).balances.length
-      );
+    node.hidden = Boolean(actingFor()) || !((await spaces([])).some(requiresPasses) || (await hasPasses()));
   };
   // Ignore errors, because the screen already reports a failure to load.
   return { node, update: () => update().catch(() => {}) };

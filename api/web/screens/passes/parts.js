@@ -13,8 +13,7 @@ import { button, toast } from "../../lib/ui.js";
 const MAX_NAMED = 5; // Holders that one warning names.
 
 /** Build the cell of an amount. A phone has no room for the headings, and shows the `label` instead. */
-const amountCell = (text, label = "") =>
-  el("td", { class: "passes-amount", text, data: label ? { label } : {} });
+const amountCell = (text, label) => el("td", { class: "passes-amount", text, "data-label": label });
 
 /** Return the field that names a balance's holder in a request. */
 export const holderOf = ({ user, group }) => (group ? { group_id: group.id } : { user_id: user.id });
@@ -67,17 +66,15 @@ export function balanceRow(balance, named, ...actions) {
   return tableRow([...cells, ...actions], { data: { balance: balance.unit } });
 }
 
-export const balanceTable = (rows, { named = false, actions = false } = {}) =>
-  dataTable(
+/** Build the table of balances. With `named`, it has columns for the holder and for the actions. */
+export function balanceTable(rows, named = false) {
+  const headings = [translate("passes.balance"), translate("passes.terms")];
+  return dataTable(
     translate("passes.balances"),
-    [
-      ...(named ? [translate("passes.for")] : []),
-      translate("passes.balance"),
-      translate("passes.terms"),
-      ...(actions ? [""] : []),
-    ],
+    named ? [translate("passes.for"), ...headings, ""] : headings,
     rows,
   );
+}
 
 /** Return a ledger entry's title, such as "Refunded (closed or out of service): Headquarters, 1 December". */
 function lineTitle(line) {
@@ -152,22 +149,20 @@ function exemptNames(warnings) {
     holderText(warning) ||
     warning.zone ||
     (warning.seat_id ? labelOf(warning.space_id, warning.seat_id) : translate("passes.allMembers"));
-  return [
-    ...new Set(warnings.filter((warning) => warning.code === "books-without-passes").map(subject)),
-  ].join(", ");
+  return [...new Set(warnings.map(subject))].join(", ");
 }
 
 /** Show a toast if the response to a change warns about its effect on passes. */
 export function showWarnings(response) {
-  const names = exemptNames(response.warnings ?? []);
+  const withCode = (code) => (response.warnings ?? []).filter((warning) => warning.code === code);
+  const names = exemptNames(withCode("books-without-passes"));
   if (names) toast(translate("passes.exempt", { names }), { kind: "warn" });
-  if (response.warnings?.some((warning) => warning.code === "not-covered") && response.kind === "granted")
+  if (withCode("not-covered").length && response.kind === "granted")
     toast(translate("passes.stillNotCovered"), { kind: "warn" });
-  const toPay = (response.warnings ?? []).filter((warning) => warning.code === "bookings-to-pay");
+  const toPay = withCode("bookings-to-pay");
   const amounts = toPay.map(({ amount, unit }) => amountText(amount, unit)).join(", ");
   if (amounts) toast(translate("passes.leftToPay", { amount: amounts }), { kind: "warn" });
-  const unusable = (response.warnings ?? []).filter((warning) => warning.code === "unusable-passes");
-  for (const [unit, warnings] of Map.groupBy(unusable, (warning) => warning.unit)) {
+  for (const [unit, warnings] of Map.groupBy(withCode("unusable-passes"), (warning) => warning.unit)) {
     const more = warnings.length > MAX_NAMED ? "…" : "";
     const holders = warnings.slice(0, MAX_NAMED).map(holderText).join(", ") + more;
     const text = unit === "room_hour" ? "passes.unusableRooms" : "passes.unusable";

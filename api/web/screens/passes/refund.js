@@ -10,6 +10,9 @@ import { toast } from "../../lib/ui.js";
 import { placeName } from "../mine/labels.js";
 import { requiresPasses } from "./cost.js";
 
+const confirmLoss = (text, confirm, refuse) =>
+  confirmDialog(text, { danger: true, confirm: translate(confirm), refuse: translate(refuse) });
+
 /** Fetch a booking's refund preview. Return null if the booking cost no passes or the request fails. */
 async function previewOf(booking) {
   const space = spaceOf(booking.space_id);
@@ -50,22 +53,14 @@ export async function confirmRefund(booking, isChosen = () => true) {
     return null;
   }
   if (!preview) return (await confirmExpired([booking])) ? "" : null;
-  const options = {
-    danger: true,
-    confirm: translate("book.cancel"),
-    refuse: translate("passes.refund.keep"),
-  };
-  return (await confirmDialog(`${placeName(booking)}. ${text}`, options)) ? text : null;
+  const question = `${placeName(booking)}. ${text}`;
+  return (await confirmLoss(question, "book.cancel", "passes.refund.keep")) ? text : null;
 }
 
 /** Ask before cancelling several bookings, if expired passes have paid for any of them. Resolve with true to go on. */
 export async function confirmExpired(bookings) {
   const expired = bookings.filter(isPaidByExpired);
   if (!expired.length) return true;
-  const options = {
-    danger: true,
-    confirm: translate("passes.refund.anyway"),
-    refuse: translate("mine.keep"),
-  };
-  return await confirmDialog(translate("passes.refund.expiredSome", { number: expired.length }), options);
+  const question = translate("passes.refund.expiredSome", { number: expired.length });
+  return await confirmLoss(question, "passes.refund.anyway", "mine.keep");
 }

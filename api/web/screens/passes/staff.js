@@ -157,6 +157,8 @@ function show(container, { user_id: userId }) {
     const [held, ledger] = await Promise.all([readBalances(paths[0], balances.length), api.get(paths[1])]);
     return { paths, held, ledger, isSelling: all.some(requiresPasses) };
   };
+  const exportButton = (label, path, name, format, kind = "quiet") =>
+    button(translate(label), () => saveExport(path, filter, name, format), kind);
   let drawn = "";
   const draw = ({ paths, held, ledger, isSelling }) => {
     // Most bookings change no balance, and must not close an open menu or the ledger's further pages.
@@ -170,7 +172,7 @@ function show(container, { user_id: userId }) {
       held.items.length
         ? pagedSection(
             translate("passes.balances"),
-            balanceTable(rowsOf(held), { named: true, actions: true }),
+            balanceTable(rowsOf(held), true),
             paths[0],
             held.next,
             rowsOf,
@@ -179,15 +181,9 @@ function show(container, { user_id: userId }) {
       ledger.items.length > 0 && [
         ledgerSection(paths[1], ledger, "items", true),
         controlRow(
-          button(translate("passes.saveLedger"), () =>
-            saveExport(`${ALL}/ledger`, filter, "passes-ledger", "xlsx"),
-          ),
-          button(
-            translate("passes.saveLedgerCsv"),
-            () => saveExport(`${ALL}/ledger`, filter, "passes-ledger", "csv"),
-            "quiet",
-          ),
-          button(translate("passes.saveBalances"), () => saveExport(ALL, filter, "passes", "xlsx"), "quiet"),
+          exportButton("passes.saveLedger", `${ALL}/ledger`, "passes-ledger", "xlsx", ""),
+          exportButton("passes.saveLedgerCsv", `${ALL}/ledger`, "passes-ledger", "csv"),
+          exportButton("passes.saveBalances", ALL, "passes", "xlsx"),
         ),
       ],
     );

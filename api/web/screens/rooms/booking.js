@@ -3,7 +3,7 @@
 import { actingFor } from "../../lib/acting.js";
 import { ValidationError } from "../../lib/components.js";
 import { stillWanted } from "../../lib/dialog.js";
-import { choice, el, find, setText } from "../../lib/dom.js";
+import { choice, choiceOf, el, find, setText } from "../../lib/dom.js";
 import { allowSending, field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { isStaff, nameOf, user } from "../../lib/session.js";
@@ -25,7 +25,7 @@ import { rulesOn } from "./series_text.js";
 import { warnOfUnmailed } from "./unmailed.js";
 
 const TIMES = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 16, 20, 26, 52];
-const USUAL_TIMES = "12";
+const USUAL_TIMES = 12;
 const OTHER = "other"; // The choice of staff who book for a person whom they search for.
 
 /** Build "Who it’s for", or return null for a user who may book for nobody else. `read()` resolves with the owner's id. */
@@ -61,8 +61,7 @@ export async function bookRoom(day, row, first, last) {
   const summary = summaryLines(cost);
   const rules = rulesOn(dateOf(day.slots[first].starts_at)).map(({ rrule, name }) => [rrule, name]);
   const repeat = choice([["", translate("rooms.once")], ...rules], "", { name: "repeat" });
-  const counts = TIMES.map((count) => [String(count), String(count)]);
-  const times = choice(counts, USUAL_TIMES, { name: "times" });
+  const times = choiceOf(TIMES, String, USUAL_TIMES, { name: "times" });
   const timesField = field(translate("rooms.times"), times);
   const update = () => {
     const { seat_id, starts_at, slots, here } = place;

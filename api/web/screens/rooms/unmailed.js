@@ -14,13 +14,10 @@ export const lacksMail = () =>
 /** Show a toast if guests among `attendees` were not emailed. `earlier` is the list before an edit. */
 export async function warnOfUnmailed(attendees, earlier = []) {
   const hasGuestAddress = [...attendees, ...earlier].some(({ email }) => email);
-  if (hasGuestAddress && (await lacksMail())) {
-    toast(translate("rooms.noMail"), { kind: "bad", isPostscript: true });
-    return;
-  }
+  const warn = (text) => toast(text, { kind: "bad", isPostscript: true });
   const names = [...new Set(attendees.filter((guest) => guest.email_withheld).map(({ name }) => name))];
-  if (names.length)
-    toast(translate("rooms.withheld", { names: names.join(", ") }), { kind: "bad", isPostscript: true });
+  if (hasGuestAddress && (await lacksMail())) warn(translate("rooms.noMail"));
+  else if (names.length) warn(translate("rooms.withheld", { names: names.join(", ") }));
 }
 
 /** Resolve with the text that names the meeting `what`, and says who is told of its cancellation. */

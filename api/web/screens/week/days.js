@@ -1,7 +1,7 @@
 // The row of one day of the week: its date, the hours, the team, and the member's desk or a button that books one.
 
 import { translateForOwner } from "../../lib/acting.js";
-import { rowButton } from "../../lib/components.js";
+import { linkButton, rowButton } from "../../lib/components.js";
 import { dayInWords, weekdayOf } from "../../lib/date_picker.js";
 import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -178,12 +178,8 @@ function unbookedParts(week, day) {
 /** @returns {DeskParts} */
 function fixedParts(week, { date, fixed_desk: fixed }) {
   const yours = translate("assignments.yours");
-  const link = el("a", {
-    class: "button week-own",
-    href: hash("mine"),
-    text: `✓ ${fixed.seat_label}`,
-    title: `${yours} ${fixed.seat_label}, ${dayName(date, "weekday")}`,
-  });
+  const link = linkButton(`✓ ${fixed.seat_label}`, hash("mine"), "week-own");
+  link.title = `${yours} ${fixed.seat_label}, ${dayName(date, "weekday")}`;
   return { time: fixed, remark: yours, notes: [note([elsewhere(week, fixed)])], buttons: link };
 }
 

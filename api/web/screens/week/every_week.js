@@ -13,7 +13,7 @@ import { policyOf } from "../../lib/policies.js";
 import { Dismissed } from "../../lib/session.js";
 import { clock, DAY_MS, dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
-import { lastRepeat, weekdayCode, weeklyRule } from "../book/repeat.js";
+import { lastRepeat, USUAL_WEEKS, weekdayCode, weeklyRule } from "../book/repeat.js";
 import { undoSeries } from "../mine/actions.js";
 import { slotsOf } from "../mine/labels.js";
 import { sendBooking } from "../outcome/index.js";
@@ -67,10 +67,8 @@ function desksToRepeat({ space, data }) {
 /** Return the last date of the repeats. All days stop together, so that one series cannot use up the others' share. */
 function lastDate({ space, data }, desks) {
   const first = weekLater(desks[0]);
-  const usual = lastRepeat(space, first, desks.length);
   const weeks = Math.floor(bookingsLeft(space, data.days, desks) / desks.length);
-  const allowed = lastRepeat(space, first, desks.length, weeks);
-  return [allowed, usual].sort()[0];
+  return lastRepeat(space, first, desks.length, Math.min(weeks, USUAL_WEEKS));
 }
 
 /** Return how many more bookings the member's passes and limits allow, as far as the week shows them. */

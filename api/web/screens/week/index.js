@@ -4,6 +4,7 @@
 // The week is for a member with a habit, a fixed desk or a team. Anyone else gets only a check-in that is due.
 
 import { clusterNow, onClock } from "../../lib/clock.js";
+import { linkButton } from "../../lib/components.js";
 import { arrange, clear, el, fill, find, quietLine, refill } from "../../lib/dom.js";
 import { follow, onHiding } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
@@ -50,8 +51,6 @@ export class Week {
   fresh = new Set();
   /** @type {Map<string, HTMLElement>} The days' rows, keyed by their serialized content. */
   rows = new Map();
-  /** Changes when another week is chosen. Learning the space from the first read must not count as a change. */
-  key = "";
   timer = 0;
   dueAt = Infinity;
   spreadMs = 0;
@@ -79,7 +78,7 @@ export class Week {
     const parts = [this.today, this.ask, head, this.choices, this.body, this.status];
     this.node = el("section", { class: "week brief", "aria-labelledby": title.id }, parts);
     this.live = new LiveData(this.body, {
-      key: () => this.key,
+      key: () => this.whom,
       read: (signal) => this.read(signal),
       draw: () => keepingFocus(this.node, () => this.draw()),
       everyMinute: "draw",
@@ -186,12 +185,10 @@ export class Week {
     }, wait);
   }
 
-  /** Show another space, or the week of a represented user. */
-  async show(spaceId, whom = this.whom) {
-    if (spaceId === this.spaceId && whom === this.whom) return;
-    this.spaceId = spaceId;
+  /** Show the week of a represented user, or with "" the member's own. */
+  async show(whom) {
+    if (whom === this.whom) return;
     this.whom = whom;
-    this.key = `${spaceId} ${whom}`;
     clear(this.today);
     await this.live.load();
   }
@@ -260,22 +257,21 @@ export class Week {
     const { days, timezone } = this.data;
     const zone = foreignZone(timezone, localText(clusterNow(), timezone));
     const lastDate = days.at(-1)?.date ?? today(timezone);
-    const later = el("a", {
-      class: "button quiet week-later",
-      href: this.linkTo(daysAfter(lastDate, 1)),
-      text: translate("book.other-date"),
-      data: { name: "later" },
-    });
+    const later = linkButton(
+      translate("book.other-date"),
+      this.linkTo(daysAfter(lastDate, 1)),
+      "quiet week-later",
+    );
+    later.dataset.name = "later";
     const lastDay = !this.whom && user()?.last_day;
-    const remark = (text) => quietLine(text);
     refill(
       this.foot,
       this.inputs,
       everyWeek(this),
       !days.some(isBeyondHorizon) && later,
-      lastDay && remark(lastDayText(lastDay)),
-      !days.length && remark(translate("week.shut")),
-      zone && !this.openDay && remark(translate("book.zone", { zone })),
+      lastDay && quietLine(lastDayText(lastDay)),
+      !days.length && quietLine(translate("week.shut")),
+      zone && !this.openDay && quietLine(translate("book.zone", { zone })),
     );
   }
 

@@ -24,15 +24,10 @@ export function todayCards(week) {
   const bookings = near.filter(
     (booking) => isCheckInOpen(booking) || (booking.checked_in && week.askedToCheckIn.has(booking.id)),
   );
-  const day = days.find(({ date }) => date === today(timezone));
-  /** @type {any} */
-  let fixed = null;
-  if (week.isWanted && day) {
-    const desk = day.bookings.find((booking) => !roomOf(booking));
-    if (desk) bookings.push(desk);
-    else if (day.fixed_desk) fixed = day.fixed_desk;
-    else if (day.bookings.length) bookings.push(day.bookings[0]);
-  }
+  const day = week.isWanted ? days.find(({ date }) => date === today(timezone)) : null;
+  const desk = day?.bookings.find((booking) => !roomOf(booking));
+  const fixed = !desk && day?.fixed_desk;
+  if (!fixed && day?.bookings.length) bookings.push(desk ?? day.bookings[0]);
   const distinct = new Map(bookings.map((booking) => [booking.id, booking]));
   const cards = [...distinct.values()].map((booking) => bookingCard(week, booking));
   if (fixed && !fixed.unavailable) cards.push(fixedCard(week, fixed));
