@@ -77,7 +77,7 @@ def planted(check, owner, name, defect, *, seed, is_nightly=False):
             is_nightly=True,
         ),
         planted("the front desk", front_desk, "with_pending_changes", lambda *given: given[-1], seed=11),
-        planted("a second import of bookings", Ledger, "skip_changed", lambda *_: False, seed=11),
+        planted("a second import of bookings", Ledger, "skip_changed", lambda *_: False, seed=27),
         planted("used time is not paid", repricing, "coming_bill", lambda *_: None, seed=3, is_nightly=True),
         planted(
             "a finished month stays",
