@@ -1,5 +1,7 @@
 """When a booking without a check-in becomes a no-show. The check-in timer and the front desk share these rules."""
 
+from collections.abc import Callable
+
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking import deadlines, lost_time
@@ -10,6 +12,8 @@ from deskraft.statemachine.booking.policies import MINUTE_MS
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.store.tables import Tables
+
+type FindStays = Callable[[Tables, str, range], dict[tuple[str, str, int], Booking]]
 
 
 def excused_until(tables: Tables, booking: Booking, now_ms: int) -> int | None:
@@ -24,19 +28,25 @@ def excused_until(tables: Tables, booking: Booking, now_ms: int) -> int | None:
     return 0 if lost or lost_time.is_disrupted(tables, approved, now_ms) else None
 
 
-def is_carried_over(tables: Tables, booking: Booking, now_ms: int) -> bool:
+def stays_of(tables: Tables, user_id: str, days: range) -> dict[tuple[str, str, int], Booking]:
+    """Return the approved places of a user's bookings on these UTC days, by space, seat and end."""
+    ids = tables.bookings.live_during(user_id, days)
+    places = (approved_booking(tables, tables.bookings.by_id[booking_id]) for booking_id in ids)
+    return {(place.space_id, place.seat_id, place.end_cell): place for place in places if place}
+
+
+def is_carried_over(tables: Tables, booking: Booking, now_ms: int, stays: FindStays = stays_of) -> bool:
     """Return whether the user has checked in to an earlier booking of the seat, with no gap up to this one.
 
     Only the last day is searched. Nobody can stay at a seat that is unusable at the booking's start.
+    A list passes a cached `stays_of`, because one host may hold every seat.
     """
     approved = approved_booking(tables, booking)
     if tables.version < gates.CHECK_IN_CARRIES_OVER or approved is None or booking.user_id in NOBODY:
         return False
     cell, seat = approved.start_cell, (approved.space_id, approved.seat_id)
-    ids = tables.bookings.live_during(booking.user_id, days_of(cell - CELLS_PER_DAY, cell))
-    others = (approved_booking(tables, tables.bookings.by_id[booking_id]) for booking_id in ids)
-    by_end = {other.end_cell: other for other in others if other and (other.space_id, other.seat_id) == seat}
-    while (earlier := by_end.get(cell)) is not None:
+    by_end = stays(tables, booking.user_id, days_of(cell - CELLS_PER_DAY, cell))
+    while (earlier := by_end.get((*seat, cell))) is not None:
         if is_checked_in(tables, earlier):
             return not excused_until(tables, booking, now_ms)
         cell = earlier.start_cell

@@ -195,7 +195,9 @@ class Office(World):
         full = size.seats * max(1, min(24, size.bookings // (4 * size.seats)))
         for number in range(max(full, size.bookings - len(bookings))):
             hour, seat = divmod(number if number < full else number - full, size.seats)
-            self.add_booking(people[number % len(people)], seat, cell(0 if number < full else 60, hour))
+            # In the day's second hour, the host of an event holds every seat.
+            user_id = people[-3] if number // size.seats == 1 else people[number % len(people)]
+            self.add_booking(user_id, seat, cell(0 if number < full else 60, hour))
 
     def _fill_feed(self) -> None:
         state, bookings = self.state, list(self.state.bookings.by_id.values())
