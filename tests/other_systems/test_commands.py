@@ -21,7 +21,8 @@ CONSOLE = (sys.executable, "-m", "deskraft.console")
 
 
 def run(system: dict[str, str], folder: Path, *command: str | Path, status: int = 0) -> str:
-    environment = os.environ | system | {"XDG_CONFIG_HOME": str(folder), "DESKRAFT_PASSWORD": ADMIN_PASSWORD}
+    config = folder / "config"  # Python would import a folder `deskraft` in the working directory.
+    environment = os.environ | system | {"XDG_CONFIG_HOME": str(config), "DESKRAFT_PASSWORD": ADMIN_PASSWORD}
     result = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
     output = result.stdout + result.stderr
     assert result.returncode == status, output
