@@ -3,19 +3,23 @@
 import pytest
 
 from deskraft.statemachine import budget
-from deskraft.statemachine.accounts.departures.model import SetLastDay
+from deskraft.statemachine.accounts.departures.model import Leaving, SetLastDay
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
-from deskraft.statemachine.accounts.users.model import SetBlocked
+from deskraft.statemachine.accounts.users.model import Listing, SetBlocked
 from deskraft.statemachine.booking.assignments.model import ReleaseDays
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.repricing import reviews, rounds
+from deskraft.statemachine.imports.model import ImportPeople, NewPerson
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules
+from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules, ZoneRules
+from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from deskraft.statemachine.state import restore
-from scripts.tools.model.builders import DAY_MS, FREE_CELL
-from tests.statemachine.support.spaces import DATE, FixedDeskOffice
-from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_ok, upgraded
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, SEATS
+from tests.statemachine.support.spaces import DATE, UTC, FixedDeskOffice, put_seat
+from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_as, send_ok, upgraded
 
 HOURS = AccountKey("ann", "", "desk_hour")
 TOMORROW = FREE_CELL + CELLS_PER_DAY
@@ -107,6 +111,75 @@ def test_new_outage_refunds_the_holders_other_desk_from_rules_version_13(version
     assert world.assign() == "ok"
     book(world)
     assert world.seat(outages=(Outage(FREE_CELL, FREE_CELL + 12, ""),)).ok
+    assert spent(world) == minutes
+
+
+@pytest.mark.parametrize(
+    ("version", "booker", "minutes"), [(12, "ann", 120), (12, "root", 60), (13, "ann", 60), (13, "root", 60)]
+)
+def test_replacement_stays_free_after_a_flat_rate_from_rules_version_13(version, booker, minutes):
+    world = office(version)
+    assert world.assign() == "ok"
+    assert world.seat(outages=(Outage(FREE_CELL, FREE_CELL + 12, ""),)).ok
+    send_ok(world, SetLimits("ann", (OwnPolicy("hq", Policy()),), (0, 0)), "root")
+    send_ok(world, BookFor("ann", "", "", world.booking("b1", "A2", FREE_CELL, 2)), booker)
+    send_ok(world, SetLimits("ann", (), (0, 0)), "root")
+    world.now_ms = FREE_CELL * CELL_MS
+    assert spent(world) == minutes
+
+
+@pytest.mark.parametrize(("version", "minutes"), [(12, 60), (13, 0)])
+def test_move_to_the_holders_own_desk_is_refunded_from_rules_version_13(version, minutes):
+    world = office(version)
+    sell(world, 60)
+    assert world.assign() == "ok"
+    send_ok(world, ReleaseDays("hq", "f1", DATE, DATE))
+    book(world)
+    revision = world.state.bookings.by_id["A2-0"].revision
+    send_ok(world, MoveBooking(revision, world.booking("A2-0", "A1", FREE_CELL)))
+    assert spent(world) == minutes
+
+
+@pytest.mark.parametrize(("version", "minutes"), [(12, 60), (13, 0)])
+def test_paid_replacement_that_staff_move_is_refunded_from_rules_version_13(version, minutes):
+    world = office(version)
+    sell(world, 60)
+    assert world.assign() == "ok"
+    book(world)
+    assert world.seat(outages=(Outage(FREE_CELL, FREE_CELL + 12, ""),)).ok
+    revision = world.state.bookings.by_id["A2-0"].revision
+    send_ok(world, MoveBooking(revision, world.booking("A2-0", "A3", FREE_CELL)), "root")
+    assert spent(world) == minutes
+
+
+@pytest.mark.parametrize(("version", "is_offered"), [(12, False), (13, True)])
+def test_holder_without_passes_is_offered_their_own_desk_from_rules_version_13(version, is_offered):
+    world = office(version)
+    for seat_id in SEATS[1:]:
+        put_seat(world, seat_id, zone="paid")
+    assert world.set_rules(SpaceRules("hq", zones=(ZoneRules("paid", (), passes_required=True),))).ok
+    assert world.assign(seat_id="A3") == "ok"
+    send_ok(world, ReleaseDays("hq", "f1", DATE, DATE))
+    send_ok(world, world.booking("taken", "A1", FREE_CELL), "bob")
+    refusal = send_as(world, world.booking("wanted", "A1", FREE_CELL), user="ann")
+    offered = {alternative.seat_id for alternative in refusal.alternatives}
+    assert ("A2" in offered, "A3" in offered) == (False, is_offered)
+
+
+@pytest.mark.parametrize(("version", "minutes"), [(12, 0), (13, 60)])
+@pytest.mark.parametrize("by_list", [False, True])
+def test_cleared_last_day_holds_no_payment_back_from_rules_version_13(version, minutes, by_list):
+    world = office(version)
+    assert world.do(NoteZoneData(world.state.spaces.by_id["hq"].timezone, UTC), scope="zones:").ok
+    send_ok(world, SetLimits("ann", (OwnPolicy("hq", Policy()),), (0, 0)), "root")
+    book(world, first_cell=TOMORROW)
+    listing, leaving = Listing(last_day=DATE), Leaving(last_day=DATE)
+    listed = ImportPeople((NewPerson("ann", "ann", "ann", listing=listing, leaving=leaving),))
+    send_ok(world, listed if by_list else SetLastDay("ann", DATE), "root")
+    send_ok(world, SetLimits("ann", (), (0, 0)), "root")
+    sell(world, 60)
+    assert spent(world) == (minutes if by_list else 0)
+    send_ok(world, SetLastDay("ann", 0), "root")
     assert spent(world) == minutes
 
 

@@ -1,12 +1,17 @@
 """Tests of the places of a pending change, and of paused waitlist entries, before and from rules version 13."""
 
 import pytest
+from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
+from deskraft.statemachine.booking.assignments.model import AssignSeat
 from deskraft.statemachine.booking.bookings.model import BookingAffected, CancelBooking
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms.model import AttendeeAffected, BookRoom, Invitations
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
+    Outage,
     PendingChange,
     PutSeat,
     Review,
@@ -15,8 +20,10 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, token_of
+from tests.statemachine.support.meetings import BOB
 from tests.statemachine.support.offices import TEN, StaffedOffice
-from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_ok
+from tests.statemachine.support.spaces import DESK, NO_CONSENT, UTC
+from tests.statemachine.support.worlds import assert_valid_and_restorable, drain, send_as, send_ok
 
 
 def with_pending_change(version):
@@ -83,6 +90,48 @@ def test_two_unfinished_changes_each_reach_their_place_once(seat_ids, fates, sta
     assert sorted(event.booking.seat_id for event in events if isinstance(event, BookingAffected)) == kept
     assert office.get().status == status
     assert_valid_and_restorable(office)
+
+
+@pytest.mark.parametrize(("version", "status"), [(12, "cancelled"), (13, "requested")])
+def test_fixed_desk_takes_only_the_approved_place_from_rules_version_13(version, status):
+    office = with_pending_change(version)
+    revision = office.state.spaces.by_id["hq"].revision
+    command = AssignSeat(replace(DESK, user_id="bob"), revision, UTC, ChangeConsent("", "cancel", ""))
+    consent = ChangeConsent(send_as(office, command).result.token, "cancel", "")
+    send_ok(office, replace(command, consent=consent), "root")
+    assert (office.get().status, office.get().seat_id) == (status, "A2")
+    assert_valid_and_restorable(office)
+
+
+@pytest.mark.parametrize(("version", "seat_id"), [(12, "A2"), (13, "A1")])
+def test_attendees_are_told_of_the_approved_rooms_outage_from_rules_version_13(version, seat_id):
+    office = StaffedOffice(version=version)
+    rooms = {"A1": {"kind": "room", "capacity": 4}, "A2": {"kind": "room", "capacity": 4, "zone": "quiet"}}
+    for room_id, details in rooms.items():
+        office.put_seat(room_id, **details)
+    assert office.set_rules(SpaceRules("hq", zones=(ZoneRules("quiet", (), approval_minutes=30),))).ok
+    send_ok(office, BookRoom(BookFor("", "", "", office.booking("b1", "A1", TEN)), Invitations((BOB,))))
+    assert office.move(TEN, 1, "A2").result.status == "requested"
+    for room_id, details in rooms.items():
+        office.put_seat(room_id, **details, outages=(Outage(TEN, TEN + 12, "Leak"),))
+    drain(office)
+    events = [event for *_, event in office.state.feed.after((0, 0), 100)]
+    assert {event.booking.seat_id for event in events if isinstance(event, AttendeeAffected)} == {seat_id}
+
+
+@pytest.mark.parametrize(("version", "status"), [(12, "promoted"), (13, "waiting")])
+def test_new_fixed_desk_pauses_an_entry_until_it_breaks_from_rules_version_13(version, status):
+    office = StaffedOffice(version=version)
+    for name, start in ("free", TEN), ("taken", TEN + 24):
+        send_ok(office, office.booking(name, "A2", start), "bob")
+        office.wait(name, office.booking(f"awaited-{name}", "A2", start))
+    send_ok(office, AssignSeat(DESK, office.state.spaces.by_id["hq"].revision, UTC, NO_CONSENT), "root")
+    send_ok(office, CancelBooking("free"), "bob")
+    entries = office.state.waitlist.by_id
+    assert entries["free"].status == status
+    office.put_seat("A1", outages=(Outage(TEN, TEN + 48, "Leak"),))
+    drain(office)
+    assert (entries["free"].status, entries["taken"].status) == ("promoted", "waiting")
 
 
 @pytest.mark.parametrize(("version", "status"), [(12, "promoted"), (13, "waiting")])
