@@ -29,3 +29,11 @@ def test_new_release_drops_its_predecessors_interface_and_keeps_its_data(tmp_pat
     checksums.add_new(tmp_path)
     checksums.add_new(tmp_path, dropped=fixtures.drop_replaced(tmp_path / "1.0.0"))
     assert list(checksums.listed(tmp_path)) == list(checksums.found(tmp_path)) == [f"1.0.0/{fixtures.BACKUP}"]
+
+
+def test_new_release_keeps_the_wheel_that_request_costs_are_measured_against(tmp_path):
+    folder = tmp_path / fixtures.COST_BASELINE
+    folder.mkdir()
+    for name in (fixtures.MANUAL, "deskraft.whl"):
+        (folder / name).touch()
+    assert fixtures.drop_replaced(folder) == [f"{folder.name}/{fixtures.MANUAL}"]

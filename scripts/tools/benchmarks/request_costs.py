@@ -16,9 +16,10 @@ import tempfile
 import zipfile
 from pathlib import Path
 
+from scripts.tools.release.fixtures import COST_BASELINE, KEPT, wheel_of
+
 ROOT = Path(__file__).resolve().parents[3]
-RELEASE = "0.12.0"
-WHEEL = ROOT / "tests" / "fixtures" / RELEASE / f"deskraft-{RELEASE}-py3-none-any.whl"
+WHEEL = wheel_of(KEPT / COST_BASELINE)
 MAX_RATIO = 1.03
 MIN_BYTECODES = (
     1_000  # The HTTP server alone executes more, so a lower count means that the counter is blind.
@@ -37,7 +38,7 @@ def count(source: Path) -> Counts:
 
 
 def count_release() -> Counts:
-    """Count the requests of RELEASE."""
+    """Count the requests of COST_BASELINE."""
     with tempfile.TemporaryDirectory() as folder, zipfile.ZipFile(WHEEL) as wheel:
         wheel.extractall(folder)
         return count(Path(folder))
@@ -68,7 +69,7 @@ def main() -> int:
     released, current = count_release(), count(ROOT)
     if chosen.where and chosen.where not in current:
         parser.error(f"--where takes one of {list(current)}")
-    print(f"{RELEASE:>6} {'now':>6}")
+    print(f"{COST_BASELINE:>6} {'now':>6}")
     if chosen.where:
         _print_functions(released[chosen.where], current[chosen.where])
         return 0
