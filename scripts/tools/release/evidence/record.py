@@ -78,4 +78,7 @@ def load(version: str) -> Evidence:
         stored = msgspec.json.decode(FILE.read_bytes(), type=Evidence)
         if stored.version == version:
             return stored
-    return Evidence(version)
+    # Another checkout has no attempts, but the published commands say which run was made.
+    commands = {result.command for result in published.load(version).values()}
+    usual = {step.command for step in steps_of(version, is_long=False)}
+    return Evidence(version, is_long=not commands <= usual)
