@@ -13,4 +13,5 @@ RELEASED: dict[int, str] = {
     10: "4036522a164c4819",
     11: "ba4d118d6b02f6f0",
     12: "d69cef02d27c5e87",
+    13: "3daa60e8a85711a9",
 }
