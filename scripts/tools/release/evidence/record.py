@@ -78,7 +78,8 @@ def load(version: str) -> Evidence:
         stored = msgspec.json.decode(FILE.read_bytes(), type=Evidence)
         if stored.version == version:
             return stored
-    # Another checkout has no attempts, but the published commands say which run was made.
-    commands = {result.command for result in published.load(version).values()}
-    usual = {step.command for step in steps_of(version, is_long=False)}
-    return Evidence(version, is_long=not commands <= usual)
+    # A fresh clone lacks the file, so look for a committed result of a command that only `--long` runs.
+    long_commands = {step.command for step in steps_of(version, is_long=True)}
+    long_commands -= {step.command for step in steps_of(version, is_long=False)}
+    results = published.load(version).values()
+    return Evidence(version, is_long=any(result.command in long_commands for result in results))
