@@ -166,6 +166,7 @@ async def test_answer_about_returners_is_not_saved_and_lifts_no_later_block(node
     assert (await sync_addresses(node, *range(11), answers=answers))["held"]
 
 
+@pytest.mark.system
 async def test_mistaken_block_of_300_people_is_counted_and_one_request_invites_them_again(node):
     await open_mail_sink(node)
     everybody, few = staff_table(*range(310)).encode(), staff_table(*range(10)).encode()
