@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections import Counter
 from contextlib import closing
 
 import pytest
@@ -76,11 +77,11 @@ async def test_watchdog_extends_timeout_while_applying_log_entry_makes_progress(
 ):
     """The watchdog extends its timeout for a slow log entry only up to a limit, because an endless loop could also appear to make progress."""
     monkeypatch.setattr(watchdog, "APPLY_SECONDS", 0.6)
-    world, polls = World(), []
+    world, polls, own_polls = World(), Counter(), []
     progress = watchdog.progress
 
     def progress_at_each_poll(state):
-        polls.append(None)
+        polls[threading.current_thread()] += 1  # An earlier test's watchdog may still poll too.
         if progresses:
             state.steps.context.record(ActNoted("progress", 0))
         return progress(state)
@@ -88,9 +89,14 @@ async def test_watchdog_extends_timeout_while_applying_log_entry_makes_progress(
     bitten = threading.Event()
     monkeypatch.setattr(watchdog, "progress", progress_at_each_poll)
 
+    def end(why):
+        ends.append(why)
+        own_polls.append(polls[threading.current_thread()])
+        bitten.set()
+
     def slow_rule(_, context, *__):
         # The watchdog starts only here, so that it sees no progress of the entry's earlier steps.
-        Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
+        Watchdog(end).start(asyncio.get_running_loop())
         return bitten.wait(10.0) and context.refuse("past")
 
     monkeypatch.setitem(REGISTERED, BookSeat, replace(REGISTERED[BookSeat], apply=slow_rule))
@@ -98,7 +104,7 @@ async def test_watchdog_extends_timeout_while_applying_log_entry_makes_progress(
     position = f"{world.state.index}.0"
     assert f"while applying entry {position} (the command BookSeat of user ann)" in ends[0]
     assert f"--skip {position}" in ends[0] and "disk" not in ends[0]
-    assert (len(polls) * watchdog.POLL_SECONDS > 2 * watchdog.LOOP_SECONDS) == progresses
+    assert (own_polls[0] * watchdog.POLL_SECONDS > 2 * watchdog.LOOP_SECONDS) == progresses
 
 
 async def test_watchdog_fires_when_shutdown_exceeds_deadline(ends: list[str]) -> None:
