@@ -92,6 +92,11 @@ async def test_ticket_shows_her_hours_left_and_asks_before_a_refund_is_lost(node
     page = await own_screen(node, open_page, "book?date=2026-12-23&hours=14:00-16:00", device="phone")
     await bar(page).locator(".main").tap()
     await expect(page.locator(".ticketed .passes-left", has_text="38 h")).to_be_visible()
+    # A page that learns of the new day reopens its screen within a second, which closes the ticket.
+    await page.evaluate("""() => {
+        const get = Headers.prototype.get;
+        Headers.prototype.get = function (name) { return name === "Deskraft-Time" ? null : get.call(this, name); };
+    }""")
     node.replica.set_clock("2026-12-22T09:00:00+03:00")
     await bar(page).get_by_role("button", name="Cancel booking").tap()
     await expect(page.get_by_role("dialog")).to_contain_text("You lose 2 h of desk time")
