@@ -75,10 +75,11 @@ OpenPage = Callable[..., Awaitable[Page]]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the browser tests in the session's event loop, because their modules share the browser."""
+    """Mark the browser tests: session event loop (the browser is shared across modules) and a 90 s timeout."""
     for item in items:
         if Path(__file__).parent in item.path.parents:
             item.add_marker(pytest.mark.asyncio(loop_scope="session"), append=False)
+            item.add_marker(pytest.mark.timeout(90))
 
 
 @pytest_asyncio.fixture(scope="package", loop_scope="session")

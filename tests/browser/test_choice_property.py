@@ -370,6 +370,7 @@ async def add_spaces(node, admin):
     await expect_ok(await node.patch("/api/v1/admin/spaces/hq", {"retired": True}, admin))
 
 
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize(("number", "length"), [SHORT_WALK, *LONG_WALKS])
 async def test_page_offers_and_stores_what_she_last_chose(node, open_page, number, length):
     rng = random.Random(f"{seed_of_run()} {number}")

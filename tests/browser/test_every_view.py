@@ -36,6 +36,7 @@ async def world(cluster: ProcessCluster) -> World:
     ("language", "device", "scheme"),
     [("ru", "phone", "light"), pytest.param("en", "desktop", "dark", marks=pytest.mark.nightly)],
 )
+@pytest.mark.timeout(240)
 async def test_every_view_is_accessible_and_fits_window(
     cluster: ProcessCluster, world: World, open_page: OpenPage, language: str, device: str, scheme: Scheme
 ) -> None:

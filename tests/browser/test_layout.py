@@ -16,6 +16,7 @@ NARROW = "width: 5em; overflow: hidden; white-space: nowrap"
 COVER = "<p style='position: fixed; inset: 0; margin: 0'>Cover</p>"
 
 
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("language", "width", "height"), [*layout.cases(layout.TIGHTEST, layout.LAPTOP), *layout.BETWEEN]
 )
@@ -26,6 +27,7 @@ async def test_every_screen_fits(
     await assert_screens_fit(node, open_page, tmp_path, screens, (language, width, height))
 
 
+@pytest.mark.timeout(300)
 async def test_members_journeys_fit_the_narrowest_phone(
     node: Node, open_page: OpenPage, tmp_path: Path
 ) -> None:

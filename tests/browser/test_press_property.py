@@ -168,6 +168,7 @@ async def make_line_uneven(page, rng):
     await page.route(lambda url: "/api/v1/" in url and "/events" not in url, delay)
 
 
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize("kind", [Book, MyBookings, FrontDesk])
 @pytest.mark.parametrize(("number", "length"), [SHORT_WALK, *LONG_WALKS])
 async def test_page_stores_what_stood_under_the_finger(node, open_page, kind, number, length):

@@ -54,7 +54,7 @@ async def test_large_space_on_phone_lists_free_seats_first(node: Node, open_page
 
 
 async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page: OpenPage) -> None:
-    """The best of twelve taps counts, because other processes on the core can double even a thread's CPU time."""
+    """Script, style and layout work is measured in thread CPU time, so other processes do not affect it. The best of three taps counts."""
     await called(node, await node.admin(), "/api/v1/admin/spaces", LARGE)
     page = await open_book_as_visitor(node, open_page, "hall", TUESDAY, device="phone", cold=True)
     assert await page.locator("*").count() <= MAX_ELEMENTS
@@ -68,7 +68,7 @@ async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page:
         return sum(1000 * float(each["value"]) for each in metrics if each["name"] in work)
 
     taps = []
-    for seat in (f"S{number:03}" for number in range(1, 13)):
+    for seat in ("S001", "S002", "S003"):
         before = await spent_ms()
         await tile(page, seat).tap()
         await expect(bar(page)).to_contain_text(f"{seat} · 09:00")

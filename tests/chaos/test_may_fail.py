@@ -30,6 +30,7 @@ async def test_verdict_that_ignores_links_is_caught(tmp_path, monkeypatch):
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(400)
 @pytest.mark.parametrize("nodes", ["3", "5"])
 @pytest.mark.parametrize("fault", LASTING)
 def test_others_book_after_any_loss_that_the_verdict_allows(fault, nodes):

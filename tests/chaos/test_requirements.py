@@ -24,6 +24,8 @@ from scripts.tools.checkers.history import Book, Operation
 from scripts.tools.cluster import cluster
 from scripts.tools.machine_speed import SLOW_CORE_MS
 
+pytestmark = pytest.mark.timeout(400)
+
 LOOK = Call(began=0.0, seconds=0.01, kind="look", node="", status=200, code="", final=True, write=False)
 CALLS = [LOOK._replace(began=number / 100) for number in range(10_000)]
 INJECTED = [

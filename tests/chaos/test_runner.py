@@ -11,6 +11,8 @@ from scripts.tools.chaos.report import write_report
 from scripts.tools.chaos.runner import Outcome, Plan, line, main, run
 from scripts.tools.seeds import seed_of_run
 
+pytestmark = pytest.mark.timeout(400)
+
 
 @pytest.mark.nightly
 @pytest.mark.usefixtures("real_hashing")

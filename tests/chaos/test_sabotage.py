@@ -13,7 +13,7 @@ from scripts.tools.chaos.sabotage import DEFECTS
 from scripts.tools.cluster import cluster
 from scripts.tools.seeds import seed_of_run
 
-pytestmark = pytest.mark.nightly
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(400)]
 
 
 class Trap(NamedTuple):

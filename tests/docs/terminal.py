@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-WAIT_SECONDS = 300.0  # The dearest command, the demo's first start, needs about 15 s of CPU time.
+WAIT_SECONDS = 45.0
 # The group is the last command's exit status; it is empty in a continuation prompt.
 _PROMPT = re.compile(r"(?:\(\.venv\) )?<<(\d*)>>$")
 _QUESTION = re.compile(r"(?:^|\n)([^\n]*(?:[Pp]assword|confirmation|\[y/N\])): $")
@@ -78,7 +78,7 @@ class Terminal:
                 os.write(self._master, f"{self._answer(question[1])}\n".encode())
                 data += b"\n"
             if not select.select([self._master], [], [], max(0.0, give_up_at - time.monotonic()))[0]:
-                raise TimeoutError(f"The command is not done after {WAIT_SECONDS:.0f} s:\n{text}")
+                raise TimeoutError(f"it says nothing more and does not end:\n{text}")
             data += os.read(self._master, 65536)
 
 

@@ -166,6 +166,7 @@ async def test_documented_code_blocks_run_successfully(tmp_path: Path, edition: 
 
 
 @pytest.mark.system
+@pytest.mark.timeout(300)
 def test_readme_adds_and_removes_its_node_twice_and_leaves_the_demo_as_it_was(tmp_path: Path) -> None:
     reader = Reader(tmp_path, clone(tmp_path, TOP_LEVEL), {})
     reader.before[REMOVE_LEARNER] = reader.interrupt

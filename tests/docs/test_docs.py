@@ -151,6 +151,7 @@ def test_mermaid_diagrams_have_known_type_and_balanced_blocks() -> None:
 
 
 @pytest.mark.system
+@pytest.mark.timeout(120)
 def test_api_samples_match_real_cluster() -> None:
     """A real cluster's responses to the requests in docs/reference/samples.md must match the documented ones."""
     assert make_api_samples.main(["--check"]) == 0

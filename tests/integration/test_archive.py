@@ -8,6 +8,8 @@ from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
+import pytest
+
 from deskraft.client._async_client import Client
 from deskraft.node.archive.index import owner_key
 from deskraft.node.archive.segments import name_of
@@ -55,6 +57,7 @@ async def everybody_shows(cluster: ProcessCluster, login: str, ids: list[str]) -
                 ]
 
 
+@pytest.mark.timeout(300)
 async def test_archive_survives_disk_loss_corruption_erasure_and_restore(tmp_path: Path) -> None:
     clock, key, backup = Clock(tmp_path), RecoveryKey.generate(), tmp_path / "all.backup"
     async with running_cluster(tmp_path, environment_of=lambda _: clock.environment) as cluster:

@@ -29,18 +29,21 @@ LEAST_SERVED = 1 / 3
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(300)
 async def test_booking_endpoints_conform_at_schema_boundaries(tmp_path: Path) -> None:
     """Schemathesis deterministically calls each booking endpoint with each field at and just beyond its limits."""
     await _explore(tmp_path, EDGES)
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(400)
 async def test_all_endpoints_conform_at_schema_boundaries(tmp_path: Path) -> None:
     """Schemathesis deterministically calls every endpoint with each field at and just beyond its limits."""
     await _explore(tmp_path, ALL_EDGES)
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(300)
 async def test_responses_to_random_requests_conform_to_openapi(tmp_path: Path) -> None:
     """Random requests and request sequences are sent under every user role."""
     await _explore(tmp_path, PLANS)

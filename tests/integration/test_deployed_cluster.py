@@ -38,6 +38,7 @@ BOOKING_PAUSE_SECONDS = 0.3
 TEST_SECONDS = 400
 
 
+@pytest.mark.timeout(TEST_SECONDS + 10)
 def test_booking_goes_on_while_each_host_vanishes_with_its_name(tmp_path):
     installed("nginx")
     if why := namespace_network.missing() or host_names.missing():

@@ -7,6 +7,8 @@ import shutil
 import signal
 from datetime import UTC, datetime, timedelta
 
+import pytest
+
 from deskraft import AsyncClient
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import (
@@ -106,6 +108,7 @@ async def wait_until_copies_are_confirmed(cluster: ProcessCluster) -> None:
     await cluster.wait_until(are_copies_confirmed, READY_SECONDS, "the states are not confirmed")
 
 
+@pytest.mark.timeout(300)
 async def test_runbook_finds_the_healthy_node_and_restores_its_state_everywhere(tmp_path):
     installed("jq")
     runbook = (ROOT / "docs/operating/runbook.md").read_text(encoding="utf-8")

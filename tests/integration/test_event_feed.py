@@ -5,6 +5,8 @@ import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import pytest
+
 from deskraft.client._async_client import Client
 from deskraft.client.events import FeedEvent, Reset
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
@@ -48,6 +50,7 @@ async def book_through_kills(cluster: ProcessCluster, client: Client) -> None:
         )
 
 
+@pytest.mark.timeout(180)
 async def test_feed_readers_miss_no_event_across_leader_kills(tmp_path: Path) -> None:
     async with running_cluster(tmp_path, extra={"snapshot_every_entries": 8}) as cluster:
         async with Client(cluster.urls) as ada, Client(cluster.urls) as root, Client(cluster.urls) as anybody:

@@ -21,6 +21,7 @@ PASSWORD = "a long pass phrase"
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(300)
 async def test_slow_log_entry_committed_by_old_release_is_applied_after_upgrade(tmp_path):
     (file,) = (ROOT / "tests/fixtures/a0419170").glob("*.whl")
     released = wheel.install(file, tmp_path / "released")

@@ -20,6 +20,7 @@ from tests.integration.support.clusters import run_deskraft
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(300)
 @pytest.mark.filterwarnings("ignore:EdDSA is deprecated")
 async def test_keys_and_service_accounts_survive_secret_changes(tmp_path: Path) -> None:
     recovery, secret = RecoveryKey.generate(), tmp_path / "secret"

@@ -40,6 +40,7 @@ def has_job(node, job, token):
         return False
 
 
+@pytest.mark.timeout(180)
 @pytest.mark.parametrize("victim", ["its node", pytest.param("the leader", marks=pytest.mark.nightly)])
 async def test_import_survives_node_kill(tmp_path, monkeypatch, victim):
     monkeypatch.setattr(import_jobs, "POLL_SECONDS", 0.015)

@@ -21,6 +21,7 @@ from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_c
 from tests.integration.support.clusters import ARCHIVE_SECONDS, wait_for_archive_metric
 
 
+@pytest.mark.timeout(300)
 async def test_declaring_damaged_archive_segment_lost_unblocks_new_node_and_backup(tmp_path):
     clock, key, backup = Clock(tmp_path), RecoveryKey.generate(), tmp_path / "after.backup"
     async with running_cluster(tmp_path, environment_of=lambda _: clock.environment) as cluster:

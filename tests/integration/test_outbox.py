@@ -16,6 +16,7 @@ WRITERS = 8
 CAUGHT_UP_SECONDS = 120.0
 
 
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize(("kills", "bookings"), [(2, 120), pytest.param(5, 240, marks=pytest.mark.nightly)])
 async def test_webhook_gets_all_committed_events_across_leader_kills(
     tmp_path: Path, kills: int, bookings: int

@@ -13,6 +13,7 @@ from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import running_cluster
 
 
+@pytest.mark.timeout(180)
 async def test_last_prepaid_pass_is_spent_once_and_failover_loses_no_pass(tmp_path) -> None:
     async with running_arena(tmp_path) as arena:
         admin, people = arena.admin, arena.people
@@ -59,6 +60,7 @@ async def test_last_prepaid_pass_is_spent_once_and_failover_loses_no_pass(tmp_pa
             assert len(bookings) >= 21
 
 
+@pytest.mark.timeout(180)
 async def test_monthly_plans_renew_once_when_the_leader_dies_as_they_fall_due(tmp_path) -> None:
     clock = Clock(tmp_path)
     async with running_cluster(tmp_path, environment_of=lambda _: clock.environment) as cluster:

@@ -21,6 +21,7 @@ from scripts.tools.cluster.cluster import (
 
 PASSWORD = "a long pass phrase"
 LONG_SECONDS = 7  # A login delay that outlasts an election.
+pytestmark = pytest.mark.timeout(120)
 
 
 @pytest_asyncio.fixture

@@ -43,7 +43,7 @@ GATE: dict[str, Any] = {
     "slot_minutes": 5,
     "seats": [f"G{number}" for number in range(8)],
 }
-pytestmark = pytest.mark.asyncio(loop_scope="module")
+pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.timeout(240)]
 
 
 @pytest.fixture(scope="module")

@@ -80,6 +80,7 @@ async def test_syslog_delivery_works_with_mutual_tls(tmp_path: Path) -> None:
 
 @pytest.mark.nightly
 @needs_rsyslog
+@pytest.mark.timeout(240)
 async def test_syslog_nats_and_webhook_get_security_log_despite_failures(tmp_path: Path) -> None:
     (port,) = free_ports(1)
     async with nats_server(tmp_path) as broker, receiving() as siem:

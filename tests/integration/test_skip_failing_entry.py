@@ -64,7 +64,7 @@ async def stopped(cluster):
     [
         pytest.param(RAISES, False, id="raises"),
         pytest.param(RAISES, True, id="raises-at-version-2", marks=pytest.mark.nightly),
-        pytest.param(HANGS, False, id="hangs", marks=pytest.mark.nightly),
+        pytest.param(HANGS, False, id="hangs", marks=[pytest.mark.nightly, pytest.mark.timeout(240)]),
     ],
 )
 async def test_recover_command_can_skip_log_entry_that_crashes_every_node(tmp_path, defect, released):

@@ -94,6 +94,7 @@ async def about(receiver: Receiver, ids: list[str], seconds: float = NOTICE_SECO
     await receiver.until(is_reported, seconds)
 
 
+@pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     "pauses", [pytest.param(SHORT_PAUSES, id="short"), pytest.param("", id="real", marks=pytest.mark.nightly)]
 )

@@ -28,7 +28,7 @@ ZONES_OF_MACHINES = {"n1": "UTC", "n2": "America/New_York", "n3": "Pacific/Kirit
 NEW_ZONE = "Test/New"
 WISHES = 120
 SEATS = ("A1", "A2", "A3", "A4")
-pytestmark = pytest.mark.asyncio(loop_scope="module")
+pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.timeout(180)]
 
 
 def put_zone(folder: Path, name: str, rules_of: str) -> None:

@@ -8,7 +8,7 @@ from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD
 from tests.browser.support.drawings import DRAWINGS, assert_dark_on_light
 from tests.other_browsers.steps import log_in, visit
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.asyncio(loop_scope="session"), pytest.mark.timeout(300)]
 
 CHOOSE_LOGO = """(content) => {
   const bytes = Uint8Array.from(atob(content), (character) => character.charCodeAt(0));

@@ -8,7 +8,7 @@ from tests.browser.people import PASSWORD, Person
 from tests.other_browsers.steps import log_in, script_errors, visit
 from tests.other_browsers.window import Window
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.asyncio(loop_scope="session"), pytest.mark.timeout(300)]
 
 DAYS = {"webkit": date_of(day_after(3)), "firefox": date_of(day_after(4))}
 BOOKING = "[data-booking]"

@@ -89,6 +89,7 @@ def test_script_starts_on_macos_and_says_to_use_wsl_on_windows(script: str) -> N
 
 
 @pytest.mark.nightly  # Each system costs a whole run of mypy.
+@pytest.mark.timeout(400)
 @pytest.mark.parametrize(("platform", "package"), [("darwin", "deskraft"), ("win32", "deskraft.client")])
 def test_code_uses_only_names_that_the_system_has(platform: str, package: str) -> None:
     options = ["--platform", platform, "--cache-dir", f".mypy_cache/{platform}", "--package", package]

@@ -16,7 +16,7 @@ from scripts.tools.seeds import seed_of_run
 from tests.api.audit.actions import ACTIONS
 from tests.api.audit.runs import play
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
 
 SEEDS = (1, 6, 7, 8, 11)  # Together they reach SITUATIONS.
 NIGHTLY_SEEDS = 200
@@ -45,7 +45,6 @@ def audit(seeds, situations):
     assert not [each for each in situations if not reached[each]]
 
 
-@pytest.mark.timeout(1800)
 def test_books_and_screens_agree():
     audit(SEEDS, SITUATIONS)
 

@@ -11,7 +11,7 @@ from deskraft.statemachine.versions import VERSION
 from tests.api.audit.office import FIRST_DAY, HOUR, at
 from tests.api.audit.runs import OPENING, Step, play
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
 
 SEEDS = (1, 2)
 WAITING = ("book", "wait", "wait", "book_while_waiting", "free_awaited_seat")

@@ -451,6 +451,7 @@ async def test_new_stream_without_quorum_returns_503_unless_stale_reads_are_requ
 
 
 @pytest.mark.system
+@pytest.mark.timeout(60)
 async def test_500_streams_receive_all_events_and_each_event_is_serialized_once(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:

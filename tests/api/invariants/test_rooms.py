@@ -72,6 +72,7 @@ def test_invariants_hold_for_rooms_with_all_other_features_in_many_random_call_s
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(600)
 def test_injected_bug_where_waitlist_ignores_gap_between_room_bookings_is_detected(monkeypatch):
     monkeypatch.setattr(waitlist, "gap_cells", lambda *_: 0)
     with pytest.raises(AssertionError, match="seat-stays-free"):

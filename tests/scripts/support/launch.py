@@ -13,7 +13,7 @@ from scripts.tools.cluster import cluster
 from scripts.tools.cluster.cluster import SPACES, Process, patched
 from scripts.tools.ports import free_ports
 
-START_SECONDS = 300.0
+START_SECONDS = 60.0
 # In a demo that was forked from a template, this makes each child process run its node with the modules that are already loaded,
 # instead of executing a new interpreter. test_package.py and the README's test run the demo unchanged.
 WITHOUT_EXEC = """
