@@ -21,6 +21,15 @@ FREEZE_DATE = """(now) => {
         get: (real, name) => (name === "now" ? () => now : real[name]),
     });
 }"""
+# The page adds this difference to its `Date`.
+WATCH_CLUSTER_TIME = """() => {
+    const get = Headers.prototype.get;
+    Headers.prototype.get = function (name) {
+        const value = get.call(this, name);
+        if (name === "Deskraft-Time" && value) window.clusterAheadMs = value - Date.now();
+        return value;
+    };
+}"""
 
 
 async def called(node: Node, token: str, path: str, body: Any = None) -> Any:
@@ -42,8 +51,12 @@ async def booked(node: Node, token: str, seat: str, day: str, hour: int, slots: 
 
 
 async def set_clock(page: Page, node: Node) -> None:
-    """Freeze the tab's `Date` at the node's current time. Unlike `page.clock`, this leaves the context reusable."""
-    script = f"({FREEZE_DATE})({node.replica.now_ms()})"
+    """Freeze the page's clock at the node's current time. Unlike `page.clock`, this leaves the context reusable.
+
+    A response may have told the page the new time already, so `Date` moves only by what the page lacks.
+    """
+    now = f"{node.replica.now_ms()} - (window.clusterAheadMs ?? 0)"
+    script = f"({FREEZE_DATE})({now}); ({WATCH_CLUSTER_TIME})()"
     await page.add_init_script(script)
     if page.url != "about:blank":
         await page.evaluate(script)

@@ -8,7 +8,7 @@ from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar
 from tests.browser.owners import MONDAY, TUESDAY, called, place, set_clock
-from tests.browser.pages import assert_accessible
+from tests.browser.pages import assert_accessible, hold_requests
 from tests.browser.support.coworking import BOARD, OUTAGE
 from tests.browser.support.dialogs import dialog, submit_dialog
 from tests.browser.support.front_desk import act_on_booking
@@ -48,6 +48,17 @@ async def test_new_booking_drops_a_slot_that_ends_while_it_is_open(coworking, op
     await expect(dialog(page)).to_contain_text(after)
     await submit_dialog(page)
     await expect(page.locator("[data-booking]", has_text="carl")).to_contain_text(after)
+
+
+async def test_passing_time_counts_once_if_a_response_tells_the_page_first(coworking):
+    await coworking.at("16:05")
+    page = await new_booking(coworking)
+    await coworking.at("17:00")
+    await dialog(page).locator("input").first.fill("carl")
+    await expect(dialog(page)).to_contain_text("17:00–18:00")
+    await hold_requests(page, "/api/")  # A response would correct the page's clock.
+    await pass_time(coworking, page, "18:00")
+    await expect(dialog(page)).to_contain_text("18:00–19:00")
 
 
 async def test_new_booking_marks_the_desks_that_the_person_could_not_book(coworking):
