@@ -125,6 +125,17 @@ async def skip_random_delays(page: Page) -> None:
     await page.evaluate("() => { Math.random = () => 0; }")
 
 
+async def report_time(page: Page, time_ms: int) -> None:
+    """Make all later responses report this time to the open page, which would reopen its screen on a new day."""
+    await page.evaluate(
+        """(time) => {
+            const get = Headers.prototype.get;
+            Headers.prototype.get = function (name) { return name === "Deskraft-Time" ? time : get.call(this, name); };
+        }""",
+        str(time_ms),
+    )
+
+
 async def accept_dates(page: Page) -> None:
     """Confirm the preview of a series' dates."""
     await page.locator("dialog:has(.series-dates) footer .main").click()

@@ -11,7 +11,7 @@ from scripts.tools.cluster.cluster import ProcessCluster
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, close_ticket, date_of, day_after
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import goto_as, log_in
+from tests.browser.pages import goto_as, log_in, report_time
 from tests.browser.people import PASSWORD, Person
 
 CLUSTER = {"hosts": ["127.0.0.1", "127.0.0.2", "127.0.0.3"]}
@@ -26,6 +26,11 @@ EXTRACTABLE = """async () => {
 PLAIN_HTTP = "Object.defineProperty(window, 'isSecureContext', { value: false })"
 # A request that keeps failing runs out of time ten times sooner.
 FAST_CLOCK = "{ const now = performance.now.bind(performance); performance.now = () => 10 * now(); }"
+
+
+async def stay_at_noon(page: Page) -> None:
+    """Keep the page far from midnight, so that skipping to a token's expiry does not begin a new day."""
+    await report_time(page, int((day_after(0) + timedelta(hours=12)).timestamp() * 1000))
 
 
 async def cut_off_own_node(
@@ -87,6 +92,7 @@ async def test_expired_session_and_live_events_leave_hung_host(
     other = await Person.registered(cluster, "neighbour", leader)
     date = date_of(day_after(4))
     page = await open_page(f"{serving.url}/#/book?space=hq&date={date}")
+    await stay_at_noon(page)
     await log_in(page, "patient", PASSWORD)
     while await page.evaluate(EXTRACTABLE) is None:
         await page.wait_for_timeout(50)
@@ -111,6 +117,7 @@ async def test_session_survives_host_failure_and_token_expiry(
     first, second, _ = cluster
     await Person.registered(cluster, "nomad", second)
     page = await open_page(f"{first.url}/#/book?space=hq&date={date_of(day_after(3))}")
+    await stay_at_noon(page)
     await log_in(page, "nomad", PASSWORD)
     while (extractable := await page.evaluate(EXTRACTABLE)) is None:
         await page.wait_for_timeout(50)

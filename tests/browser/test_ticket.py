@@ -9,7 +9,7 @@ from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, expect_hours, set_hours, start_chip, tile
 from tests.browser.owners import FREEZE_DATE, MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
-from tests.browser.pages import assert_accessible, log_out, row_action
+from tests.browser.pages import assert_accessible, log_out, report_time, row_action
 from tests.browser.support.navigation import open_book_as_visitor
 from tests.browser.support.offices import sell_hours, set_policy
 
@@ -93,10 +93,7 @@ async def test_ticket_shows_her_hours_left_and_asks_before_a_refund_is_lost(node
     await bar(page).locator(".main").tap()
     await expect(page.locator(".ticketed .passes-left", has_text="38 h")).to_be_visible()
     # A page that learns of the new day reopens its screen within a second, which closes the ticket.
-    await page.evaluate("""() => {
-        const get = Headers.prototype.get;
-        Headers.prototype.get = function (name) { return name === "Deskraft-Time" ? null : get.call(this, name); };
-    }""")
+    await report_time(page, node.replica.now_ms())
     node.replica.set_clock("2026-12-22T09:00:00+03:00")
     await bar(page).get_by_role("button", name="Cancel booking").tap()
     await expect(page.get_by_role("dialog")).to_contain_text("You lose 2 h of desk time")
