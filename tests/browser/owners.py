@@ -21,7 +21,7 @@ FREEZE_DATE = """(now) => {
         get: (real, name) => (name === "now" ? () => now : real[name]),
     });
 }"""
-# The page adds this difference to its `Date`.
+# This script records the offset that the page adds to `Date.now()`, which comes from the latest response.
 WATCH_CLUSTER_TIME = """() => {
     const get = Headers.prototype.get;
     Headers.prototype.get = function (name) {
@@ -53,7 +53,7 @@ async def booked(node: Node, token: str, seat: str, day: str, hour: int, slots: 
 async def set_clock(page: Page, node: Node) -> None:
     """Freeze the page's clock at the node's current time. Unlike `page.clock`, this leaves the context reusable.
 
-    A response may have told the page the new time already, so `Date` moves only by what the page lacks.
+    The page's own offset is subtracted, because a response may already have reported the new time.
     """
     now = f"{node.replica.now_ms()} - (window.clusterAheadMs ?? 0)"
     script = f"({FREEZE_DATE})({now}); ({WATCH_CLUSTER_TIME})()"

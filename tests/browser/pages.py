@@ -126,7 +126,7 @@ async def skip_random_delays(page: Page) -> None:
 
 
 async def report_time(page: Page, time_ms: int) -> None:
-    """Make all later responses report this time to the open page, which would reopen its screen on a new day."""
+    """Make the open page read this time from the `Deskraft-Time` header of all later responses."""
     await page.evaluate(
         """(time) => {
             const get = Headers.prototype.get;

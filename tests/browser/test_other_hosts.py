@@ -29,7 +29,7 @@ FAST_CLOCK = "{ const now = performance.now.bind(performance); performance.now =
 
 
 async def stay_at_noon(page: Page) -> None:
-    """Keep the page far from midnight, so that skipping to a token's expiry does not begin a new day."""
+    """Tell the page that it is noon. Near midnight, advancing its clock would reopen the screen."""
     await report_time(page, int((day_after(0) + timedelta(hours=12)).timestamp() * 1000))
 
 

@@ -50,7 +50,7 @@ async def test_new_booking_drops_a_slot_that_ends_while_it_is_open(coworking, op
     await expect(page.locator("[data-booking]", has_text="carl")).to_contain_text(after)
 
 
-async def test_passing_time_counts_once_if_a_response_tells_the_page_first(coworking):
+async def test_set_clock_is_exact_after_a_response_has_corrected_the_page_clock(coworking):
     await coworking.at("16:05")
     page = await new_booking(coworking)
     await coworking.at("17:00")
