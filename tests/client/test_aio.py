@@ -216,7 +216,7 @@ async def test_client_prefers_lowest_latency_node(nodes: list[FakeNode]) -> None
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_token_refresh_counts_towards_call_deadline(nodes: list[FakeNode]) -> None:
     """A hanging refresh does not extend the deadline, even for a second call that waits for the same refresh."""
     nodes[0].silent = True
@@ -230,7 +230,7 @@ async def test_token_refresh_counts_towards_call_deadline(nodes: list[FakeNode])
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_429_is_retried_after_retry_after_if_deadline_allows(nodes: list[FakeNode]) -> None:
     """If Retry-After exceeds the deadline, the client raises `Refused` immediately."""
     nodes[0].on("POST /api/v1/auth/login", problem(429, "overloaded", retry_after=1), tokens("new"))
@@ -338,7 +338,7 @@ async def test_409_raises_refused_error_with_suggested_free_slots(nodes: list[Fa
     assert not nodes[1].asked(BOOK)
 
 
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_client_raises_error_within_deadline_when_no_node_can_serve_request(
     nodes: list[FakeNode],
 ) -> None:

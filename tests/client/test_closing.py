@@ -34,7 +34,7 @@ def sessions(monkeypatch: pytest.MonkeyPatch) -> list[aiohttp.ClientSession]:
     return created
 
 
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 @pytest.mark.parametrize("iterations", range(1, 12))
 async def test_close_cancelled_at_any_step_leaves_no_session_open(
     sessions: list[aiohttp.ClientSession], iterations: int

@@ -14,7 +14,7 @@ from tests.node.support.trio import Trio
 
 
 @pytest.fixture
-async def trio(skipped_waits: None, tmp_path: Path) -> AsyncIterator[Trio]:
+async def trio(fast_forward: None, tmp_path: Path) -> AsyncIterator[Trio]:
     trio = Trio(tmp_path)
     yield trio
     await trio.stop()

@@ -20,7 +20,7 @@ SOON_SECONDS = HANDSHAKE_SECONDS / 2
 
 
 @pytest.fixture
-async def net(skipped_waits: None) -> AsyncIterator[Net]:
+async def net(fast_forward: None) -> AsyncIterator[Net]:
     net = Net()
     yield net
     await net.close()

@@ -49,7 +49,7 @@ def traces(folder: Path) -> set[tuple[str, bytes]]:
 
 
 @pytest.fixture
-async def trio(skipped_waits: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Trio]:
+async def trio(fast_forward: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Trio]:
     """Yield three members that purge erased data within a second instead of after half an hour."""
     for module in (erased_entries, proposer):
         monkeypatch.setattr(module, "SETTLED_MS", 50)

@@ -12,8 +12,8 @@ pytestmark = pytest.mark.system
 
 
 @pytest.fixture
-def skipped_waits():
-    """Keep real time. Skipping the time in which the journal thread sleeps would make a slow disk look hung."""
+def fast_forward():
+    """Really wait. Skipping the time in which the journal thread sleeps would make a slow disk look hung."""
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from tests.node.support.trio import Trio, wait_until
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_member_restarted_with_incompatible_rules_acknowledges_nothing(tmp_path: Path) -> None:
     """The newer member could accept commands that its peers reject as malformed. Instead it stays isolated, reports the remedy
     and keeps its data.

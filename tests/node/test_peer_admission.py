@@ -46,7 +46,7 @@ async def test_handshake_sends_disk_id_and_config_index_and_returns_accept_or_re
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_rejected_peer_receives_the_reason_but_no_connection(
     net: Net, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -131,7 +131,7 @@ async def test_correctly_signed_handshake_rejection_takes_effect(net: Net) -> No
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_replayed_hello_has_no_effect(net: Net) -> None:
     """A replayed hello has a valid signature and gets a verdict, but its sender is neither accepted nor dialled back."""
     one = await net.end("n1")

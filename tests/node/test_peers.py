@@ -98,7 +98,7 @@ async def test_both_ends_report_a_refusal_until_they_are_linked(net: Net) -> Non
         (HANDSHAKE_SECONDS * 0.9, "leaves our handshake open"),
     ],
 )
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_log_distinguishes_hung_handshake_from_closed_one(
     net: Net, caplog: pytest.LogCaptureFixture, closes_after_seconds: float, words: str
 ) -> None:
@@ -150,7 +150,7 @@ WRONG_HELLOS: dict[str, bytes] = {
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_invalid_hello_is_closed_without_response(net: Net) -> None:
     """Every kind of invalid hello is closed within the handshake timeout, and a real member can still connect afterwards."""
     one = await net.end("n1")
@@ -182,7 +182,7 @@ def test_tls_or_http_client_is_refused_at_once(beginning: bytes) -> None:
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_slow_handshake_is_closed_at_timeout(net: Net) -> None:
     """The client sends nothing, half a hello, one byte at a time, or an authentic hello with no frame after it. Each connection times out."""
     await net.end("n1")

@@ -22,7 +22,7 @@ STOPS = "runs version 2, and this release supports up to 1"
 
 
 @pytest.fixture
-async def trio(skipped_waits: None, tmp_path: Path) -> AsyncIterator[Trio]:
+async def trio(fast_forward: None, tmp_path: Path) -> AsyncIterator[Trio]:
     trio = Trio(tmp_path)
     yield trio
     await trio.stop()

@@ -12,7 +12,7 @@ import time
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Self
 
 import aiohttp
 
@@ -135,7 +135,7 @@ class Raw:
             await asyncio.sleep(rng.uniform(*RETRY_SECONDS))
         raise TimeoutError(f"{path} with key {key} was not settled in {timeout_seconds} s: {tries[-20:]}")
 
-    async def sign_in(self, nodes: Sequence[NodeProcess], login: str, *, rng: random.Random) -> Raw:
+    async def sign_in(self, nodes: Sequence[NodeProcess], login: str, *, rng: random.Random) -> Self:
         """Register a user, log in, and return a new client that has the user's token."""
         credentials = {"login": login, "password": PASSWORD}
         registered = await self.post_with_retries(
@@ -144,7 +144,7 @@ class Raw:
         assert registered.status == 201, registered
         tokens = await self.post_with_retries(nodes, "/api/v1/auth/login", credentials, _key(), rng=rng)
         assert tokens.status == 200, tokens
-        return Raw(
+        return type(self)(
             self._session, tokens.body["access_token"], registered.body["id"], tokens.body["device_token"]
         )
 

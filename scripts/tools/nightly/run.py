@@ -36,6 +36,7 @@ CLOSING_SECONDS = 15.0  # The time that the last part needs to stop.
 # The timeout for parts that run to completion, which normally take at most half an hour.
 HANGS_SECONDS = 3 * 3600.0
 SEEDS = 100_000  # More seeds than one run can simulate, so the time limit ends the simulation.
+STALL_SEEDS = 3
 MAX_FINDINGS = 50  # The number of findings reported per part. The part's log contains all of them.
 # One worker per core: with more, tests of elections and deadlines fail for lack of processor time.
 ON_ALL_CORES = ("-n", "auto", "--dist", "worksteal")
@@ -55,6 +56,7 @@ parts (--only) that run to their end, however long it takes:
     other-variants  more requests and rules, seeds that once showed a defect, and acting on the verdict
   documents   the commands of every page, and clients generated from the OpenAPI document
   tests       the randomised tests, with fresh seeds and at their full length
+  stalls      every test on the test clock, while the machine's clocks jump, with three seeds
   stock       the first tier as an ordinary user, in an export without git, years ahead and in a far time zone
 
 parts that share the remaining time, half a minute each at least:
@@ -229,6 +231,11 @@ def _tests(part: Part, given: Time) -> None:
     _pytest(part, given, *BY_FILE, *drawing("integration"))
 
 
+def _stalls(part: Part, given: Time) -> None:
+    for seed in range(given.seed, given.seed + STALL_SEEDS):
+        _pytest(part, given, *BY_FILE, "-p", "tests.stalls", f"--stall-seed={seed}")
+
+
 def _stock(part: Part, given: Time) -> None:
     if _run(part, given, "scripts.tools.nightly.stock_machine"):
         part.findings.append(f"{part.summary} | log: {given.folder / 'stock.log'}")
@@ -246,6 +253,7 @@ PARTS: dict[str, tuple[float, Callable[[Part, Time], None]]] = {
     "end-to-end": (0, _end_to_end),
     "documents": (0, _documents),
     "tests": (0, _tests),
+    "stalls": (0, _stalls),
     "stock": (0, _stock),
     "page": (0, _page),
     "chaos": (0.2, _chaos),

@@ -195,7 +195,7 @@ async def test_membership_change_failures_map_to_status_and_retry_after(
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_membership_change_with_unknown_outcome_is_reported_as_such(
     node: Node, caplog: pytest.LogCaptureFixture
 ) -> None:

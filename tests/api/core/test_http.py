@@ -298,7 +298,7 @@ async def test_retry_with_idempotency_key_resolves_unknown_outcome(node: Node) -
 
 
 @pytest.mark.parametrize("request_seconds", [0.6])
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_requests_time_out_with_503_when_cluster_hangs(node: Node) -> None:
     token = await node.user()
     node.replica.hang_seconds = 30
@@ -311,7 +311,7 @@ async def test_requests_time_out_with_503_when_cluster_hangs(node: Node) -> None
 
 
 @pytest.mark.parametrize("request_seconds", [0.6])
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_unfinished_body_times_out_with_408(node: Node) -> None:
     port = node.client.port
     assert port is not None
@@ -341,7 +341,7 @@ async def test_unexpected_exception_is_logged_with_incident_id_and_not_leaked(
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_read_with_min_index_header_waits_for_that_log_index_or_times_out_with_503(node: Node) -> None:
     token = await node.user()
     index = node.replica.state.index

@@ -439,7 +439,7 @@ async def test_http_1_0_stream_is_not_chunked(node: Node) -> None:
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_new_stream_without_quorum_returns_503_unless_stale_reads_are_requested(node: Node) -> None:
     node.replica.failure = UnavailableError("no leader")
     await expect_problem(await node.get(EVENTS), 503, "unavailable")

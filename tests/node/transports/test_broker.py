@@ -170,7 +170,7 @@ async def test_server_without_jetstream_counts_as_unreachable(tmp_path: Path) ->
             assert await why_of(publisher)
 
 
-@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.usefixtures("fast_forward")
 async def test_closed_port_or_silent_server_counts_as_unreachable() -> None:
     async with transport(Nats((f"nats://127.0.0.1:{free_port()}",))) as publisher:
         assert "cannot connect" in await why_of(publisher)
