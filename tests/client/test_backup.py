@@ -113,6 +113,8 @@ def test_cluster_sightings_command_lists_leader_changes(deskraft: Shell, node: F
     seen = [
         {"at": "2026-11-22T16:20:03+00:00", "kind": "leads", "member_id": "n2", "term": 2},
         {"at": "2026-11-22T16:20:03+00:00", "kind": "no-leader", "member_id": None, "term": 2},
+        {"at": "2026-11-22T16:20:02+00:00", "kind": "snapshot", "member_id": "n2", "term": 1},
+        {"at": "2026-11-22T16:20:01+00:00", "kind": "added", "member_id": "n4", "term": 1},
     ]
     node.on("GET /api/v1/cluster/sightings", ok({"node_id": "n2", "items": seen}))
     output = deskraft("cluster", "sightings").stdout.splitlines()
@@ -120,6 +122,8 @@ def test_cluster_sightings_command_lists_leader_changes(deskraft: Shell, node: F
         "as seen by n2:",
         "2026-11-22 16:20:03 UTC  n2 leads term 2",
         "2026-11-22 16:20:03 UTC  no leader",
+        "2026-11-22 16:20:02 UTC  n2 installed a snapshot",
+        "2026-11-22 16:20:01 UTC  n4 added",
     ]
     assert json.loads(deskraft("cluster", "sightings", "--json").stdout)["items"][1]["member_id"] is None
     assert all("authorization" in each.headers for each in node.asked("GET /api/v1/cluster/sightings"))
