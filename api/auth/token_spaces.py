@@ -47,7 +47,7 @@ async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
         return
     space_ids = await spaces_of(context, body)
     if None in space_ids:  # Another node may have just created the record, so catch up and look again.
-        await context.services.replica.read_index(context.remaining_seconds())
+        await context.catch_up()
         space_ids = await spaces_of(context, body)
     if not space_ids or any(space_id not in context.token_spaces for space_id in space_ids):
         detail = (
