@@ -80,7 +80,7 @@ RULES: list[Control] = [
         "cells-kept",
         "invariant 2",
         "a cancelled booking keeps holding its seat",
-        "`cancellation._end` releases the cells",
+        "`cancellation.end_booking` releases the cells",
         "the cells are not released",
         InLogs(rules.KeepsCells, properties.departures),
     ),

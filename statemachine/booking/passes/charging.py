@@ -1,7 +1,7 @@
 """Charges passes for bookings.
 
 `decision.py` first checks affordability with a `Payer`. A booking is then settled, in the same log entry, whenever it is
-created (`placement.confirm`), changed (`relocation.relocate`), approved or ended (`cancellation._end`). `bills.py` computes
+created (`placement.confirm`), changed (`relocation.relocate`), approved or ended (`cancellation.end_booking`). `bills.py` computes
 what the booking owes, and `settlement.py` transfers the passes.
 
 A request is charged when it is made. A pending change is charged for both its approved and its requested dates, or for the
