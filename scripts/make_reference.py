@@ -1,4 +1,4 @@
-"""Generate docs/reference/generated/ and the web page's `facts.js` modules from the code.
+"""Generate docs/reference/generated/, scripts/help/ and the web page's `facts.js` modules from the code.
 
 To change a generated file, edit the docstring, comment or declaration that it comes from. The long lists of API types,
 stored records and planted defects are not in the repository: `--all` also writes them, to build/reference/.
@@ -26,6 +26,7 @@ from scripts.tools.reference import (  # noqa: E402 - needs the path above
     python_client,
     records,
     revocation,
+    script_help,
 )
 
 FOLDER = ROOT / "docs" / "reference" / "generated"
@@ -71,13 +72,17 @@ def main() -> None:
             print(f"wrote {(ON_DEMAND_FOLDER / name).relative_to(ROOT)}")
     for path, text in page_facts.modules().items():
         (ROOT / path).write_text(text, encoding="utf-8")
-    pages = render()
-    for name in outdated(pages):
+    _update(render(), FOLDER)
+    _update(script_help.texts(), script_help.FOLDER)
+
+
+def _update(pages: dict[str, str], folder: Path) -> None:
+    for name in outdated(pages, folder):
         if name in pages:
-            (FOLDER / name).write_text(pages[name], encoding="utf-8")
+            (folder / name).write_text(pages[name], encoding="utf-8")
         else:
-            (FOLDER / name).unlink()
-        print(f"updated {(FOLDER / name).relative_to(ROOT)}")
+            (folder / name).unlink()
+        print(f"updated {(folder / name).relative_to(ROOT)}")
 
 
 if __name__ == "__main__":

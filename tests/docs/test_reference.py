@@ -8,7 +8,7 @@ import pytest
 from deskraft import AsyncClient, Client
 from deskraft.console import main
 from scripts.make_reference import ON_DEMAND_PAGES, outdated, render
-from scripts.tools.reference import page_facts
+from scripts.tools.reference import page_facts, script_help
 from scripts.tools.reference.command_line import VARIABLES, command_line, walk
 from scripts.tools.reference.python_client import namespaces, public_members
 from scripts.tools.reference.source import ROOT, comment_at, find
@@ -17,6 +17,12 @@ from scripts.tools.reference.source import ROOT, comment_at, find
 @pytest.mark.system
 def test_generated_reference_pages_are_up_to_date():
     assert outdated(render()) == [], "run .venv/bin/python scripts/make_reference.py"
+
+
+@pytest.mark.system
+def test_stored_help_of_the_scripts_is_up_to_date():
+    stale = outdated(script_help.texts(), script_help.FOLDER)
+    assert stale == [], "run .venv/bin/python scripts/make_reference.py"
 
 
 @pytest.mark.system
