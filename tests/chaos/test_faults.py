@@ -10,6 +10,7 @@ import signal
 import subprocess
 import sys
 import time
+from io import FileIO
 from pathlib import Path
 
 import pytest
@@ -21,7 +22,7 @@ from deskraft.node.storage.snapshot_files import CorruptSnapshotError, SnapshotH
 from deskraft.node.storage.wal import SegmentedLog, scan_journal
 from deskraft.statemachine.state import State
 from scripts.tools.chaos import faults, report, runner
-from scripts.tools.chaos.faults import damage, testbed
+from scripts.tools.chaos.faults import damage, hosts, testbed
 from scripts.tools.chaos.faults.disks import NEARLY_BYTES, fill, fill_but
 from tests.integration.support.clusters import wait_until
 
@@ -244,3 +245,20 @@ def test_disk_can_be_filled_to_leave_given_free_space(tmp_path: Path) -> None:
         room = os.statvfs(folder)
         assert abs(room.f_bavail * room.f_frsize - NEARLY_BYTES) < 1 << 20
         filler.unlink()
+
+
+@pytest.mark.parametrize("logged", [b"", b"a line that the node has logged\n"])
+def test_log_pipe_is_filled_by_few_writes(logged):
+    class CountingPipe(FileIO):
+        writes = 0
+
+        def write(self, data):
+            self.writes += 1
+            return super().write(data)
+
+    reading, writing = os.pipe2(os.O_NONBLOCK)
+    with FileIO(reading), CountingPipe(writing, "w") as pipe:
+        pipe.write(logged)
+        hosts.fill(pipe)
+        assert pipe.writes < 100
+        assert pipe.write(b"x") is None

@@ -96,6 +96,7 @@ def test_batching_delay_applies_only_while_event_loop_is_saturated() -> None:
     assert [after(1, 0.9) for _ in range(3)] + [after(100, 0.0)] == [2, 4, 6, 0], "after a rest"
 
 
+@pytest.mark.real_clock  # The kernel measures the busy time.
 def test_measured_event_loop_busy_time_excludes_sleep() -> None:
     began, runnable = time.monotonic(), runnable_seconds()
     time.sleep(0.05)

@@ -1,6 +1,7 @@
 """Faults of the services around a node: the name server and the log collector."""
 
 import asyncio
+import mmap
 import os
 import time
 from collections.abc import Iterator
@@ -68,8 +69,7 @@ async def stalled_log(nemesis: Nemesis, seconds: float) -> None:
             await node.terminate()
             with _logging_to_pipe(node) as pipe:
                 await ensure_running(nemesis, [node])
-                while pipe.write(FILLER):  # Byte by byte, so that not even a short line fits.
-                    pass
+                fill(pipe)
                 await _probe(nemesis, node, seconds)
                 if status := await node.terminate():
                     nemesis.verdict.behaviour.append(
@@ -78,6 +78,17 @@ async def stalled_log(nemesis: Nemesis, seconds: float) -> None:
         finally:
             node.kill()
             await ensure_running(nemesis, [node])
+
+
+def fill(pipe: FileIO) -> None:
+    """Fill a non-blocking pipe, so that not even a short line fits.
+
+    Pages come first, because thousands of small writes would stall the loop that carries every link. The
+    last page is then full, so the single bytes are few.
+    """
+    for size in (mmap.PAGESIZE, 1):
+        while pipe.write(FILLER * size):
+            pass
 
 
 @contextmanager
