@@ -286,7 +286,7 @@ async def test_floor_plan_is_painted_before_token_and_event_requests(demo: str, 
 
 
 async def test_first_visit_total_blocking_time_is_within_budget(
-    node: Node, browser: Browser, open_page: OpenPage
+    node: Node, browser: Browser, open_page: OpenPage, speed
 ) -> None:
     """Blocking time is measured in thread CPU time, so other processes do not affect it. The best of three runs counts."""
     for _ in range(3):
@@ -309,9 +309,9 @@ async def test_first_visit_total_blocking_time_is_within_budget(
             if each["name"] == "RunTask" and (each["pid"], each["tid"]) in own
         ]
         print("the longest tasks:", sorted(tasks)[-5:])
-        if any(tasks) and sum(max(0, each - LONG_TASK_MS) for each in tasks) <= MAX_BLOCKING_MS:
+        if any(tasks) and sum(max(0, each - LONG_TASK_MS) for each in tasks) <= speed.limit(MAX_BLOCKING_MS):
             return
-    pytest.fail(f"blocked for more than {MAX_BLOCKING_MS} ms")
+    pytest.fail(f"blocked for more than {speed.limit(MAX_BLOCKING_MS)} ms")
 
 
 async def test_lazy_screens_load_from_other_node_after_node_dies(

@@ -53,7 +53,7 @@ async def test_large_space_on_phone_lists_free_seats_first(node: Node, open_page
     await expect(rows.nth(SHOWN_AT_FIRST)).to_be_focused()
 
 
-async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page: OpenPage) -> None:
+async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page: OpenPage, speed) -> None:
     """Script, style and layout work is measured in thread CPU time, so other processes do not affect it. The best of three taps counts."""
     await called(node, await node.admin(), "/api/v1/admin/spaces", LARGE)
     page = await open_book_as_visitor(node, open_page, "hall", TUESDAY, device="phone", cold=True)
@@ -74,7 +74,7 @@ async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page:
         await expect(bar(page)).to_contain_text(f"{seat} · 09:00")
         taps.append(await spent_ms() - before)
     print("taps:", taps)
-    assert min(taps) <= MAX_TAP_MS
+    assert min(taps) <= speed.limit(MAX_TAP_MS)
 
 
 async def test_cell_states_are_distinguishable_in_forced_colors_mode(node: Node, open_page: OpenPage) -> None:

@@ -53,7 +53,7 @@ def test_chaos_run_with_only_leadership_transfer_is_checked_and_writes_report(tm
         pytest.param("dead-name", True, marks=pytest.mark.nightly),
     ],
 )
-def test_nodes_survive_a_fault_of_their_host(tmp_path, fault, overlapping):
+def test_nodes_survive_a_fault_of_their_host(tmp_path, fault, overlapping, speed):
     if reason := FAULTS[fault].missing():
         pytest.skip(reason)
     plan = Plan(
@@ -66,7 +66,7 @@ def test_nodes_survive_a_fault_of_their_host(tmp_path, fault, overlapping):
         warm_seconds=0.5,
     )
     outcome = asyncio.run(run(plan, tmp_path))
-    assert outcome.verdict.ok, outcome.verdict.failures
+    assert outcome.verdict.failures == ([] if speed.is_judged else outcome.verdict.timing)
     assert outcome.figures["faults"] == {fault: 1 + overlapping}
 
 

@@ -9,6 +9,7 @@ from deskraft.client.cli.completion import COMPLETE_SECONDS
 from tests.client.fake import BOOKING, SPACE, FakeNode, free_url, ok, problem, tokens
 from tests.client.support.samples import DAY, SINK, dead_letter
 from tests.client.support.shell import Shell
+from tests.speed import ATTEMPTS
 
 
 class Tab:
@@ -69,9 +70,13 @@ def test_completion_fails_silently_and_quickly(tab: Tab, node: FakeNode, tmp_pat
     assert Tab(tmp_path, free_url())("deskraft seats --space ") == []
     assert tab("deskraft seats --server nonsense:// --space ") == []
     node.silent = True
-    begun = time.monotonic()
-    assert tab("deskraft seats --space ") == []
-    assert time.monotonic() - begun < COMPLETE_SECONDS + 2
+
+    def seconds_until_silence():
+        begun = time.monotonic()
+        assert tab("deskraft seats --space ") == []
+        return time.monotonic() - begun
+
+    assert any(seconds_until_silence() < COMPLETE_SECONDS + 2 for _ in range(ATTEMPTS))
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

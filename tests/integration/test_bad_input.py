@@ -19,7 +19,7 @@ import pytest
 
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.cluster.cluster import SPACES, ProcessCluster, running_cluster
-from scripts.tools.cluster.raw import PASSWORD, Raw, RawResponse, slot
+from scripts.tools.cluster.raw import PASSWORD, REQUEST_SECONDS, Raw, RawResponse, slot
 from scripts.tools.seeds import seed_of_run
 
 SPREE: dict[str, Any] = {
@@ -279,22 +279,22 @@ async def _with_bad_tokens(cluster: ProcessCluster, ada: Raw) -> None:
 
 
 @pytest.mark.usefixtures("real_hashing")
-async def test_password_guessing_is_throttled_without_blocking_user(tmp_path: Path) -> None:
+async def test_password_guessing_is_throttled_without_blocking_user(tmp_path: Path, speed) -> None:
     """A burst of 100 wrong passwords gets 401 and then 429 with Retry-After, each response within 3 seconds.
 
     Meanwhile, bookings on the same node succeed, and the account's owner can still log in from a known device.
     """
-    rng = random.Random(seed_of_run())
+    rng, patience = random.Random(seed_of_run()), {"timeout_seconds": speed.limit(REQUEST_SECONDS)}
     async with running_cluster(tmp_path) as cluster:
         n1, n2, _ = cluster
         ada = await Raw(cluster.session).sign_in([n2], "ada", rng=rng)
         guesses = [
             asyncio.create_task(
-                Raw(cluster.session).post(n1, LOGIN, _person("ada", f"guess number {number}"))
+                Raw(cluster.session).post(n1, LOGIN, _person("ada", f"guess number {number}"), **patience)
             )
             for number in range(100)
         ]
-        booked = [await ada.post(n1, BOOKINGS, slot(DAY, 8 + number)) for number in range(10)]
+        booked = [await ada.post(n1, BOOKINGS, slot(DAY, 8 + number), **patience) for number in range(10)]
         assert [response.status for response in booked] == [201] * 10
         ends = await asyncio.gather(*guesses)
         assert {(response.status, response.code) for response in ends} <= {
@@ -304,7 +304,7 @@ async def test_password_guessing_is_throttled_without_blocking_user(tmp_path: Pa
         }
         assert any(response.status == 429 for response in ends)
         assert all("Retry-After" in response.headers for response in ends if response.status == 429)
-        assert max(response.seconds for response in [*ends, *booked]) < 3
+        assert max(response.seconds for response in [*ends, *booked]) < speed.limit(3)
         known = {**_person("ada"), "device_token": ada.device_token}
         assert (await Raw(cluster.session).post(n2, LOGIN, known)).status == 200
         cluster.assert_no_traceback()

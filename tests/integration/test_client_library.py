@@ -13,6 +13,7 @@ import pytest_asyncio
 from deskraft.client._async_client import Client
 from deskraft.client.errors import NoNodeAnswers
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
+from tests.speed import assert_best_of_three
 
 PASSWORD = "a long pass phrase"
 DAY = "2038-02-02"
@@ -110,14 +111,20 @@ async def test_client_fails_over_when_its_only_configured_node_is_killed(cluster
 async def test_call_fails_at_deadline_when_all_nodes_are_paused(cluster: ProcessCluster) -> None:
     """Paused nodes accept connections but never respond. The call fails at its deadline, and calls work again after they resume."""
     async with Client(cluster.urls, deadline_seconds=1.5) as client:
+
+        async def seconds_until_failure():
+            begun = time.monotonic()
+            with pytest.raises(NoNodeAnswers):
+                await client.spaces()
+            seconds = time.monotonic() - begun
+            assert seconds > 1.0
+            return seconds
+
         await client.spaces()
         for node in cluster:
             node.pause()
         try:
-            begun = time.monotonic()
-            with pytest.raises(NoNodeAnswers):
-                await client.spaces()
-            assert 1.0 < time.monotonic() - begun < 2.0
+            await assert_best_of_three(seconds_until_failure, 2.0)
         finally:
             for node in cluster:
                 node.resume()

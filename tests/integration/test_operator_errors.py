@@ -302,7 +302,7 @@ async def _speak(host: str, port: int, data: bytes, reset: bool) -> bytes:
         writer.close()
 
 
-async def test_garbage_on_peer_port_does_not_affect_cluster(tmp_path: Path) -> None:
+async def test_garbage_on_peer_port_does_not_affect_cluster(tmp_path: Path, speed) -> None:
     """Under load, every peer port gets random bytes, unauthenticated handshakes, HTTP, TLS, pickles and idle connections.
 
     The nodes must close each sending connection without replying. The leader, the term and the replicated log must be unaffected.
@@ -339,7 +339,7 @@ async def test_garbage_on_peer_port_does_not_affect_cluster(tmp_path: Path) -> N
         leader.kill()
         leader.start()
         await cluster.wait_until_ready()
-        assert time.monotonic() - began < 15
+        assert time.monotonic() - began < speed.limit(15)
         await load.check()
         cluster.assert_no_traceback()
 

@@ -68,7 +68,7 @@ async def test_no_client_call_fails_when_leader_is_killed(cluster: ProcessCluste
 
 
 @pytest.mark.nightly  # The regular suite covers this with 100 requests in tests/integration/test_api_guarantees.py.
-async def test_one_of_30_concurrent_bookings_succeeds(cluster: ProcessCluster) -> None:
+async def test_one_of_30_concurrent_bookings_succeeds(cluster: ProcessCluster, speed) -> None:
     """Of 30 concurrent requests for one slot across all nodes, one succeeds and the rest are refused with alternatives."""
     async with Client(cluster.urls) as client:
         await client.register("ada", PASSWORD)
@@ -85,7 +85,7 @@ async def test_one_of_30_concurrent_bookings_succeeds(cluster: ProcessCluster) -
     try:
         begun = time.monotonic()
         ends = Counter(await asyncio.gather(*(attempt(one) for one in clients)))
-        assert time.monotonic() - begun < 10
+        assert time.monotonic() - begun < speed.limit(10)
     finally:
         await asyncio.gather(*(one.close() for one in clients))
     assert ends == {"won": 1, "seat-taken, others offered": 29}

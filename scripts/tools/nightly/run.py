@@ -185,7 +185,7 @@ def _pytest(part: Part, given: Time, *words: str) -> None:
     """Run pytest and add a finding for each failed test, or for an aborted run. A part may call this several times."""
     report = given.folder / f"{part.name}-{len(list(given.folder.glob(f'{part.name}-*.xml')))}.xml"
     fresh = {seeds.VARIABLE: str(given.seed)}
-    options = ["-q", f"--junitxml={report}", *words]
+    options = ["-q", "--judge-speed", f"--junitxml={report}", *words]
     earlier_summary = part.summary
     status = _run(part, given, "pytest", *options, environment=fresh)
     if earlier_summary:
