@@ -25,6 +25,7 @@ from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Due, Lot, Payment
 from deskraft.statemachine.booking.past.model import PastTerms, Terms, WithdrawnDesk
+from deskraft.statemachine.booking.questions import Answer
 from deskraft.statemachine.booking.rooms import notices
 from deskraft.statemachine.booking.rooms.model import Attendee, Meeting
 from deskraft.statemachine.booking.series.model import BookSeries
@@ -101,15 +102,16 @@ def _add_bookings(world: World) -> None:
         world.booking(name, seat, start, grid=grid)
         for name, seat in (("own", "A1"), ("for-bob", "A2"), ("bobs", "A3"), ("repeated", "A4"))
     )
-    send(world, BookFor("", "", f"{MARK}'s note", own, subject=f"{MARK}'s subject"))
+    answers = (Answer("Plate", f"{MARK}'s car"),) if world.state.version >= SINCE["Answer"] else ()
+    send(world, BookFor("", "", f"{MARK}'s note", own, subject=f"{MARK}'s subject", answers=answers))
     send(world, replace(repeated, booking_id="mistake"))
     send(world, CancelBooking("mistake"))
-    send(world, BookSeries("series", f"X-{MARK}", True, (repeated,)))
+    send(world, BookSeries("series", f"X-{MARK}", True, (repeated,), answers=answers))
     send(world, WriteNote("repeated", None, f"{MARK}'s title"))
     send(world, BookFor("bob", "", "", for_bob))
     send(world, bobs, "bob")
     send(world, CancelBooking("bobs", f"{MARK}'s reason"))
-    send(world, JoinWaitlist("waiting", replace(for_bob, booking_id="wanted")))
+    send(world, JoinWaitlist("waiting", replace(for_bob, booking_id="wanted"), answers=answers))
 
 
 def _add_rows(world: World) -> None:

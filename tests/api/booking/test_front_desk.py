@@ -51,6 +51,7 @@ async def test_day_view_lists_bookings_only_for_staff_of_space(node: Node) -> No
             "began_at": None,
             "left_at": None,
             "revision": booking["revision"],
+            "answers": {},
         }
         for booking, who in ((early, user), (guest, None), (mine, user))
     ]
