@@ -11,8 +11,7 @@ rest stay due, and the leader proposes another entry.
 from deskraft.statemachine import deferred, gates
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
-from deskraft.statemachine.accounts.users import authorship
-from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.accounts.users import authorship, erasure
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.booking.past import recording as past
 from deskraft.statemachine.booking.repricing import reviews, rounds
@@ -59,7 +58,7 @@ def _clean_up(tables: Tables, context: ApplyContext) -> None:
         )
     if tables.is_erasing and steps.upkeep(ERASURE):
         allow_upkeep(context, tables.version)
-        users.erase_bookings(tables, context)
+        erasure.erase_bookings(tables, context)
         authorship.anonymise_next(tables)
     if (provider_id := tables.sso.removed) is not None and steps.upkeep(UNLINKING):
         allow_upkeep(context, tables.version)

@@ -54,7 +54,7 @@ CHUNKS: Final[Mapping[str, tuple[int, ...]]] = {
     "deskraft.statemachine.limits.MAX_HELD_EVENTS": SIZES,
     "deskraft.statemachine.store.paged_list.PAGE_ITEMS": SIZES,
     "deskraft.statemachine.store.paged_list.RUN_ITEMS": SIZES,
-    "deskraft.statemachine.accounts.users.rules.ERASE_STEP": SIZES,
+    "deskraft.statemachine.accounts.users.erasure.ERASE_STEP": SIZES,
     # Smaller chunks would need one step per row, which takes half the time of a simulator run.
     "deskraft.statemachine.snapshot.codec.CHUNK_BYTES": (
         200,

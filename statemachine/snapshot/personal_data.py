@@ -1,7 +1,7 @@
 """Declarations of each table's personal data: its contents, the effect of account erasure, and its field in a user's export.
 
 Every table declares this in `tables/`. `tests/statemachine/test_erasure.py` checks the declarations against a snapshot, and
-the reference lists them. Erasure itself is in `accounts/users/rules.py`.
+the reference lists them. Erasure itself is in `accounts/users/erasure.py`.
 """
 
 from enum import Enum

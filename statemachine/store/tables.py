@@ -203,6 +203,12 @@ class Tables:
         self.never_booked.drop_space(space_id)
         self.check_ins.drop_rule(space_id)
 
+    def recount_meetings(self, context: ApplyContext, user_id: str) -> None:
+        """Count a user's meetings again. Call this after each change of the user's `AccountStatus`."""
+        changed = self.meetings.note_account_status(user_id)
+        if self.version >= gates.MEETING_SHARES:
+            context.work += changed // 2
+
     def erase_from_events(self, context: ApplyContext, user_id: str) -> None:
         """Anonymise a user in all stored events: the feed, pending retries and dead letters."""
         addresses = self.version >= gates.AUTHOR_ERASURE

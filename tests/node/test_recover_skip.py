@@ -15,7 +15,7 @@ from deskraft.node.storage import new_cluster, snapshot_files
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.wal import SegmentedLog
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
-from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.accounts.users import erasure
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.booking.bookings import rules as bookings
 from deskraft.statemachine.booking.bookings.model import BookSeat
@@ -183,7 +183,7 @@ def test_timer_skipped_by_recovery_stays_suspended_until_resumed(tmp_path, monke
     ("subject", "module", "function"),
     [
         (EXPIRY, login_throttle, "expire"),
-        (ERASURE, users, "erase_bookings"),
+        (ERASURE, erasure, "erase_bookings"),
         (SWEEP, sweep, "sweep"),
         (FEED_OVERFLOW, sinks, "make_room"),
     ],

@@ -187,7 +187,7 @@ def test_paged_list_matches_plain_list_under_random_appends_and_splices() -> Non
 def test_archive_sweep_waits_for_running_erasure(world: World) -> None:
     for seat in ("A1", "A2", "A3"):
         world.booked(seat, seat)
-    with limited({"deskraft.statemachine.accounts.users.rules.ERASE_STEP": 1}):
+    with limited({"deskraft.statemachine.accounts.users.erasure.ERASE_STEP": 1}):
         world.now_ms += 6 * DAY_MS
         assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
         world.now_ms += 2 * DAY_MS

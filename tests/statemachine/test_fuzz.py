@@ -108,7 +108,7 @@ def test_bookings_can_be_archived_between_any_two_entries(
             "deskraft.statemachine.limits.ARCHIVE_AFTER_MS": after_ms,
             "deskraft.statemachine.limits.ARCHIVE_STEP": step,
             "deskraft.statemachine.limits.MAX_DUE_PER_ENTRY": step,
-            "deskraft.statemachine.accounts.users.rules.ERASE_STEP": step,
+            "deskraft.statemachine.accounts.users.erasure.ERASE_STEP": step,
             "deskraft.statemachine.store.paged_list.PAGE_ITEMS": 2,
         }
     ):

@@ -16,6 +16,7 @@ from deskraft.statemachine.accounts.sessions.model import (
     RotateSession,
     SessionEnded,
 )
+from deskraft.statemachine.accounts.users import erasure
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import (
     ERASED,
@@ -306,7 +307,7 @@ def test_retried_erasure_returns_stored_outcome() -> None:
 
 def test_erasing_many_bookings_takes_several_entries(monkeypatch: pytest.MonkeyPatch) -> None:
     """The account is deleted at once, and its bookings follow, newest first. A restored state resumes the erasure."""
-    monkeypatch.setattr(users, "ERASE_STEP", 3)
+    monkeypatch.setattr(erasure, "ERASE_STEP", 3)
     world = World()
     for number in range(8):
         seat, hour = f"A{number % 4 + 1}", number // 4 * HOUR
@@ -330,7 +331,7 @@ def test_erasing_many_bookings_takes_several_entries(monkeypatch: pytest.MonkeyP
 @pytest.mark.parametrize("step", [1, 2, 3, 500])
 def test_erased_user_is_named_only_in_the_erasure_event(step: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """This holds for any step size, even if a seat change emits an event for a booking that is not anonymised yet."""
-    monkeypatch.setattr(users, "ERASE_STEP", step)
+    monkeypatch.setattr(erasure, "ERASE_STEP", step)
     world = World()
     world.booked("b0", "A1")  # The oldest booking is anonymised last.
     for number in range(1, 10):

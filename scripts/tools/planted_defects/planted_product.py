@@ -144,7 +144,7 @@ PRODUCT = [
         "erased-stays-in-feed",
         "people",
         "after an erasure that spans several entries, events emitted between them still name the user",
-        "the last entry redacts the feed again, `users.rules.erase_bookings`",
+        "the last entry redacts the feed again, `users.erasure.erase_bookings`",
         "only the first entry redacts the feed",
         Directed(product_defects.nobody_is_left_in_the_feed),
         "still names",

@@ -14,6 +14,7 @@ from deskraft.statemachine.accounts.deletion.model import (
 from deskraft.statemachine.accounts.departures.desks import free_before_erasure
 from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.security_log import rules as security_log
+from deskraft.statemachine.accounts.users import erasure
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.assignments import ending as assignments
@@ -45,7 +46,7 @@ def delete_account(
         return context.refuse("last-administrator")
     if not free_before_erasure(tables, context, user.id):
         return context.refuse("busy")
-    return users.erase(tables, context, user, envelope.scope, "account-deleted")
+    return erasure.erase(tables, context, user, envelope.scope, "account-deleted")
 
 
 @timer_handler(LAPSE_DUE)
@@ -82,7 +83,7 @@ def _warn_or_erase(tables: Tables, context: ApplyContext, user: User) -> bool:
         return True
     if now_ms < max(ends_ms, unused.warned_at_ms + notice_ms):
         return False
-    erased = users.erase(tables, context, user, "", "account-lapsed", Cause.LAPSE)
+    erased = erasure.erase(tables, context, user, "", "account-lapsed", Cause.LAPSE)
     security_log.record(
         tables, context, security_log.Fact("account-lapsed", user.id), position=erased.position
     )

@@ -13,7 +13,7 @@ from deskraft.statemachine.accounts.service_accounts.model import (
     RemoveServiceAccount,
     ServiceAccount,
 )
-from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.accounts.users import erasure
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, NOBODY, User
 from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import MAX_SERVICE_ACCOUNTS, MAX_TEXT_CHARS, MAX_USERS
@@ -69,4 +69,4 @@ def remove(
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if command.user_id not in tables.accounts.services:
         return context.refuse("user-not-found")
-    return users.erase(tables, context, tables.accounts.users[command.user_id], actor_id, "service-removed")
+    return erasure.erase(tables, context, tables.accounts.users[command.user_id], actor_id, "service-removed")

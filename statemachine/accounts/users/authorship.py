@@ -18,6 +18,13 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 ROW_WORK = 6  # Work units for rewriting one row.
 
 
+def mark_erased(tables: Tables, user_id: str) -> None:
+    """Mark the rows that a newly erased user wrote for `anonymise_next`, and anonymise pending changes."""
+    tables.bookings.authors.mark_erased(user_id)
+    tables.passes.authors.mark_erased(user_id)
+    anonymise_pending_changes(tables)
+
+
 def anonymise_next(tables: Tables) -> None:
     """Anonymise the next bounded batch of history and ledger rows that erased users wrote."""
     if tables.has_erased_authors:
