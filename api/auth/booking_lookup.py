@@ -55,7 +55,7 @@ async def visible_booking(
 async def find_series(replica: Replica, series_id: str) -> Series | None:
     """Return the series from the state or the archive, or None if it does not exist."""
     state = replica.state
-    series = state.bookings.series.get(series_id)
+    series = state.series.by_id.get(series_id)
     if series is None and state.archive.mark.rows:
         rows = await replica.archive.with_ids(state.archive.view(), [series_id])
         series = series_of(rows[series_id]) if rows else None

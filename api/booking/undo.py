@@ -70,7 +70,7 @@ async def restore(context: RequestContext, body: EmptyBody) -> web.Response:
 
 def _is_day_taken(state: State, booking: Booking, now_ms: int) -> bool:
     """Return whether the booking's series has a live date on the same day. An exact undo counts only the dates placed since."""
-    series = state.bookings.series_of(booking)
+    series = state.series.of(booking)
     if series is None:
         return False
     others = [other for other in dates_of(state, series) if other.status in LIVE]

@@ -159,12 +159,12 @@ async def _linked_series(replica: Replica, name: str) -> list[Series]:
 
     That date may be archived and no longer listed in the series, but it has the same owner and time of creation.
     """
-    if (series := replica.state.bookings.series.get(name)) is not None:
+    if (series := replica.state.series.by_id.get(name)) is not None:
         return [series]
     matches = [
         series
         for booking in await find_bookings(replica, [name])
-        for series in replica.state.bookings.series_by_user.get(booking.user_id, ())
+        for series in replica.state.series.by_user.get(booking.user_id, ())
         if series.created_at_ms == booking.created_at_ms
     ]
     return [series for series in matches if name in series.booking_ids] or matches

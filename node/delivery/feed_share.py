@@ -90,7 +90,7 @@ def _owner(state: State, command: object) -> str:
     elif isinstance(command, MoveBooking):
         command = command.want
     booking = state.bookings.by_id.get(getattr(command, "booking_id", ""))
-    series = state.bookings.series.get(getattr(command, "series_id", ""))
+    series = state.series.by_id.get(getattr(command, "series_id", ""))
     return str(getattr(booking or series or command, "user_id", ""))
 
 

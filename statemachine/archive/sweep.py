@@ -90,10 +90,10 @@ def is_needed(tables: Tables, booking: Booking) -> bool:
         or booking.user_id in tables.departures.lockouts
         or booking.id in tables.meetings.by_booking
         or booking.id in tables.requests.open
-        or (booking.id in tables.bookings.to_reprice and booking.status in LIVE)
+        or (booking.id in tables.price_marks.to_reprice and booking.status in LIVE)
         or booking.id in tables.check_ins.expected
         or booking.id in tables.notifications.reminders
-        or (booking.start_cell * CELL_MS > tables.now_ms and tables.bookings.series_of(booking) is not None)
+        or (booking.start_cell * CELL_MS > tables.now_ms and tables.series.of(booking) is not None)
     )
 
 
@@ -137,13 +137,13 @@ def _archive_booking(tables: Tables, booking: Booking, secret: bytes, reached: d
     bookings.remove(booking, at)
     tables.passes.drop_payment(booking.id)
     tables.undo.drop(booking.id)
-    series = tables.bookings.series_of(booking)
+    series = tables.series.of(booking)
     if series is not None and not _has_bookings(tables, series):
-        ids = [user_series.id for user_series in bookings.series_by_user[user_id]]
+        ids = [user_series.id for user_series in tables.series.by_user[user_id]]
         position = tables.series_positions.leave(user_id, ids, ids.index(series.id), booking.end_cell)
         personal = Personal(_salt(tables, secret), position, series.revision, series=series)
         _append(tables, replace(facts, id=series.id, status="series"), user_id, personal)
-        bookings.remove_series(series)
+        tables.series.remove(series)
 
 
 def archive_directly(tables: Tables, booking: Booking, details: BookingDetails | None, secret: bytes) -> None:
@@ -247,9 +247,7 @@ def erase_archived(tables: Tables, user_id: str) -> None:
     if not tables.booking_positions.archived(user_id):
         return
     tables.booking_positions.purge(user_id, tables.bookings.by_user.get(user_id, ()))
-    tables.series_positions.purge(
-        user_id, (series.id for series in tables.bookings.series_by_user.get(user_id, ()))
-    )
+    tables.series_positions.purge(user_id, (series.id for series in tables.series.by_user.get(user_id, ())))
     tables.archive.purge_usage(user_id, [*tables.spaces.by_id, *map(rooms_key, tables.spaces.by_id)])
     tables.archive.erased.append(user_id)
     tables.archive.note_redaction(tables.now_ms)

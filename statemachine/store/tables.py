@@ -26,9 +26,10 @@ from deskraft.statemachine.booking.bookings.store import BookingStore
 from deskraft.statemachine.booking.checkin.store import CheckInStore
 from deskraft.statemachine.booking.passes.store import PassStore
 from deskraft.statemachine.booking.past.store import PastStore
-from deskraft.statemachine.booking.repricing.store import ReviewStore, RoundStore
+from deskraft.statemachine.booking.repricing.store import PriceMarkStore, ReviewStore, RoundStore
 from deskraft.statemachine.booking.rooms.invitation_store import InvitationStore
 from deskraft.statemachine.booking.rooms.store import MeetingStore
+from deskraft.statemachine.booking.series.store import SeriesStore
 from deskraft.statemachine.booking.undo.store import UndoStore
 from deskraft.statemachine.booking.waitlist.store import WaitlistStore
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
@@ -100,9 +101,17 @@ class Tables:
         self.never_booked = NeverBookedStore(self.occupancy)
         self.meetings = MeetingStore(self.timers, self.accounts.statuses)
         self.invitations = InvitationStore(self.timers)
+        self.price_marks = PriceMarkStore(self.timers, self.changes, self.meter)
         self.bookings = BookingStore(
-            self.views, self.timers, self.changes, self.never_booked, self.meetings, self.meter
+            self.views,
+            self.timers,
+            self.changes,
+            self.never_booked,
+            self.meetings,
+            self.price_marks,
+            self.meter,
         )
+        self.series = SeriesStore(self.timers, self.changes, self.meetings, self.meter)
         self.archive = ArchiveStore()
         self.booking_positions = Positions()
         self.series_positions = Positions()

@@ -150,9 +150,9 @@ class Crowd(World):
             return booking.user_id, GiveUpDays((days,), "")
         if kind == 2:
             return "root", ImportBookings((BookFor(rng.choice(PEOPLE), "", "", items[0]),))
-        if kind == 3 or not known.series:
+        if kind == 3 or not self.state.series.by_id:
             return person, BookSeries(self._name(), "daily", False, items)
-        series = rng.choice(list(known.series.values())[-3:])
+        series = rng.choice(list(self.state.series.by_id.values())[-3:])
         if kind == 4:
             return series.user_id, CancelSeries(series.id, "", "")
         moves = tuple(self._move(known.by_id[each]) for each in series.booking_ids if each in known.by_id)

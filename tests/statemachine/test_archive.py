@@ -119,7 +119,7 @@ def test_series_is_deleted_when_its_last_booking_is_archived(world: World) -> No
     after(world, 9)
     assert world.state.bookings.by_id["b2"].status == "cancelled"
     after(world, 3)
-    assert not world.state.bookings.series and not world.state.bookings.steps._gone
+    assert not world.state.series.by_id and not world.state.bookings.steps._gone
     assert world.do(CancelSeries("s1", "", ""), session="s-ann").code == "not-live"
 
 
@@ -130,7 +130,7 @@ def test_reused_booking_id_does_not_keep_series_alive(world: World) -> None:
     after(world, 9)
     world.booked("b1", "A2", user="bob", start=LATER, grid=grid)
     after(world, 20)
-    assert not world.state.bookings.series
+    assert not world.state.series.by_id
 
 
 def test_guest_name_is_never_archived(world: World) -> None:

@@ -149,10 +149,10 @@ def test_series_booking_and_cancellation_match_model(
     ]
     assert not complaints(world.state)
     if not outcome.ok:
-        assert not world.state.bookings.series
+        assert not world.state.series.by_id
         assert not [each for each in world.state.bookings.by_id.values() if each.user_id == "ann"]
         return
-    assert world.state.bookings.series["s"].booking_ids == tuple(f"ann-{week}" for week in free)
+    assert world.state.series.by_id["s"].booking_ids == tuple(f"ann-{week}" for week in free)
     for week in sorted(cancelled & set(free)):
         assert do(world, "ann", CancelBooking(f"ann-{week}")) == "ok"
     world.now_ms += passed_weeks * WEEK * CELL_MS

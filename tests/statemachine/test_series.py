@@ -30,11 +30,11 @@ def test_series_books_all_dates() -> None:
     assert outcome.ok
     assert isinstance(outcome.result, SeriesResult)
     assert [item.code for item in outcome.result.items] == ["ok"] * 4
-    series = world.state.bookings.series["s1"]
+    series = world.state.series.by_id["s1"]
     assert series.booking_ids == ("s1-0", "s1-1", "s1-2", "s1-3")
     assert series.revision == f"{outcome.index}.{outcome.position}"
     restored = restore(world.state.freeze().chunks())
-    assert restored.bookings.series == world.state.bookings.series
+    assert restored.series.by_id == world.state.series.by_id
     assert not complaints(restored)
 
 
@@ -61,7 +61,7 @@ def test_partial_series_books_only_free_dates() -> None:
     assert [item.code for item in outcome.result.items] == ["ok", "ok", "seat-taken", "ok"]
     assert outcome.result.items[2].alternatives
     assert outcome.result.starts[2] == FREE_CELL + 2 * WEEK
-    assert world.state.bookings.series["s1"].booking_ids == ("s1-0", "s1-1", "s1-3")
+    assert world.state.series.by_id["s1"].booking_ids == ("s1-0", "s1-1", "s1-3")
     assert not complaints(world.state)
 
 
@@ -71,7 +71,7 @@ def test_partial_series_without_free_date_is_refused() -> None:
     take_week(world, 1)
     outcome = book_series(world, 2, whole=False)
     assert outcome.code == "seat-taken"
-    assert not world.state.bookings.series
+    assert not world.state.series.by_id
 
 
 def test_cancel_series_cancels_dates_from_given_booking_on() -> None:
@@ -128,9 +128,7 @@ def test_series_move_skips_dates_whose_target_is_taken() -> None:
     assert isinstance(outcome.result, BasketResult)
     assert [each.code for each in outcome.result.items] == ["ok", "seat-taken", "ok", "ok"]
     assert outcome.result.items[1].alternatives
-    seats = [
-        world.state.bookings.by_id[each].seat_id for each in world.state.bookings.series["s1"].booking_ids
-    ]
+    seats = [world.state.bookings.by_id[each].seat_id for each in world.state.series.by_id["s1"].booking_ids]
     assert seats == ["A2", "A1", "A2", "A2"]
     assert move_series(world, "A1", hours=1).ok
     assert not complaints(world.state)

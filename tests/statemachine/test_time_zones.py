@@ -121,7 +121,7 @@ def test_each_further_change_keeps_the_local_times(office):
     office.wait("w", office.booking("wanted", "A1", at(10)), "bob")
     for release, hours in (("2027b", 1), ("2027c", -2), ("2027d", 0), ("2027e", 1)):
         update(office, hours, release)
-        pattern, waiter = office.state.bookings.calendars["s"].pattern, office.state.waitlist.by_id["w"]
+        pattern, waiter = office.state.series.calendars["s"].pattern, office.state.waitlist.by_id["w"]
         others = [local_hour(office, place.start_cell) for place in (pattern, waiter.want)]
         assert {*local_hours(office).values(), *others} == {10}
 

@@ -38,9 +38,7 @@ async def holdings_view(
     movable = [
         booking async for booking in paced(concerned) if rules.can_move(state, booking, receiver.id, now_ms)
     ]
-    series_ids = {
-        series.id async for booking in paced(movable) if (series := state.bookings.series_of(booking))
-    }
+    series_ids = {series.id async for booking in paced(movable) if (series := state.series.of(booking))}
     desks = rules.current_desks(state, user_id, now_ms)
     plans = _planned_units(state, user_id)
     moving_plans = plans - _planned_units(state, receiver.id)

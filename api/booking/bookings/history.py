@@ -228,8 +228,8 @@ def series_of_user(replica: Replica, user_id: str) -> Listing[Series]:
     return Listing(
         replica,
         user_id,
-        ids=[series.id for series in state.bookings.series_by_user.get(user_id, ())],
-        held=state.bookings.series,
+        ids=[series.id for series in state.series.by_user.get(user_id, ())],
+        held=state.series.by_id,
         positions=state.series_positions,
         opened=series_of,
         detached=lambda series: series,

@@ -119,7 +119,7 @@ def plan_of(state: State, series: Series) -> SeriesPlan:
     """Return the current plan of a series. For a series from before rules version 5, derive the plan from the bookings."""
     if series.dates:
         days = tuple(planned.day for planned in series.dates)
-        plan = SeriesPlan(series.rule, state.bookings.calendars[series.id].pattern, days, series.revision)
+        plan = SeriesPlan(series.rule, state.series.calendars[series.id].pattern, days, series.revision)
         return _without_declined_move(state, series, plan)
     dates = dates_of(state, series)
     space = state.spaces.by_id[dates[0].space_id]
@@ -127,7 +127,7 @@ def plan_of(state: State, series: Series) -> SeriesPlan:
     def shape(place: Alternative) -> tuple[str, time, int]:
         return place.seat_id, local_start(space, place.start_cell)[1], place.end_cell - place.start_cell
 
-    calendar = state.bookings.calendars.get(series.id)
+    calendar = state.series.calendars.get(series.id)
     places = [place_of(booking) for booking in dates[-USUAL_AMONG:]]
     places = places if calendar is None else [calendar.pattern, *places]
     usual = Counter(map(shape, places)).most_common(1)[0][0]
@@ -160,7 +160,7 @@ def _without_declined_move(state: State, series: Series, plan: SeriesPlan) -> Se
 
 def rule_of(state: State, series: Series) -> str:
     """Return the current rule of a series, which may be archived. A move that staff declined does not count."""
-    return plan_of(state, series).rule if series.dates and series.id in state.bookings.series else series.rule
+    return plan_of(state, series).rule if series.dates and series.id in state.series.by_id else series.rule
 
 
 def _on_other_days(plan: SeriesPlan, old: date, new: date) -> SeriesPlan:

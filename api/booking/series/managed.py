@@ -19,7 +19,7 @@ from deskraft.statemachine.state import State
 
 def managed_series(context: RequestContext, state: State) -> Series | None:
     """Return the series in the path, or None unless it is in the state and the caller may change it."""
-    series = state.bookings.series.get(context.request.match_info["series_id"])
+    series = state.series.by_id.get(context.request.match_info["series_id"])
     user = context.unchecked_user(state)
     if series is None or user is None:
         return None
@@ -36,7 +36,7 @@ def managed_series(context: RequestContext, state: State) -> Series | None:
 async def _refusal_of_unmanaged(context: RequestContext) -> ApiError:
     """Return the error for a series that `managed_series` does not return, which may be in the archive."""
     replica, series_id = context.services.replica, context.request.match_info["series_id"]
-    if series_id in replica.state.bookings.series:
+    if series_id in replica.state.series.by_id:
         return ApiError("series-not-found")
     await visible_series(replica, context.user_of(replica.state, context.identity()), series_id)
     return ApiError("booking-completed", "The series has no upcoming bookings.")

@@ -139,7 +139,7 @@ def _given_away(offers: Offers, day: date) -> FixedDeskView | None:
 
 
 def _series_goes_on(state: State, booking: Booking) -> bool:
-    series = state.bookings.series_of(booking)
+    series = state.series.of(booking)
     if series is None:
         return False
     week_later = booking.start_cell + 7 * CELLS_PER_DAY
@@ -153,7 +153,7 @@ def _later_series_dates(state: State, space: Space, user_id: str, day: date) -> 
         bookings = islice(
             _starting_on(state, space, user_id, day + timedelta(weeks=1 + skipped_weeks)), MAX_A_DAY
         )
-        yield from filter(state.bookings.series_of, bookings)
+        yield from filter(state.series.of, bookings)
 
 
 def _is_waiting(state: State, user_id: str, space_id: str, cells: range) -> bool:

@@ -66,7 +66,7 @@ async def recent_desks(replica: Replica, user_id: str) -> list[Booking]:
     def fits(booking: Booking) -> bool:
         if not _is_kept_desk(replica.state, booking):
             return False
-        return booking.start_cell <= now or replica.state.bookings.series_of(booking) is None
+        return booking.start_cell <= now or replica.state.series.of(booking) is None
 
     async def newest(archived: Wanted | None) -> list[Booking]:
         listing = bookings_of_user(replica, user_id)
@@ -93,7 +93,7 @@ def _is_kept_desk(state: State, booking: Booking) -> bool:
 
 def _coming_series_dates(state: State, user_id: str, now_cell: int) -> list[Booking]:
     desks: list[Booking] = []
-    for series in state.bookings.series_by_user.get(user_id, [])[-RECENT_SERIES:]:
+    for series in state.series.by_user.get(user_id, [])[-RECENT_SERIES:]:
         unarchived = filter(None, map(state.bookings.by_id.get, series.booking_ids))
         coming = (desk for desk in unarchived if desk.start_cell > now_cell and _is_kept_desk(state, desk))
         desks.extend(islice(coming, DATES_PER_SERIES))
@@ -136,7 +136,7 @@ def _visit(state: State, desk: Booking) -> _Visit:
     zone = zone_of(state.spaces.by_id[desk.space_id].timezone)
     start = instant_of_cell(desk.start_cell, zone)
     end = instant_of_cell(desk.end_cell, zone)
-    series = state.bookings.series_of(desk)
+    series = state.series.of(desk)
     return _Visit(
         day=start.date(),
         hours=hours_between(start.hour * 60 + start.minute, end.hour * 60 + end.minute),

@@ -35,7 +35,7 @@ def may_have_terms(state: State, bookings: Sequence[Booking]) -> bool:
     """Return False if none of the bookings has terms. A list asks this once, instead of calling `terms_of` for each row."""
     return not (
         state.passes.payments.keys().isdisjoint(map(_ID, bookings))
-        and not state.bookings.to_reprice
+        and not state.price_marks.to_reprice
         and state.spaces.with_cutoff.isdisjoint(map(_SPACE_ID, bookings))
         and state.accounts.own_limits.keys().isdisjoint(map(_USER_ID, bookings))
     )
@@ -45,7 +45,7 @@ def have_unsettled_terms(state: State, bookings: Sequence[Booking]) -> bool:
     """Return whether a change of a plan or of a flat rate can alter the terms of one of the bookings."""
     payments = filter(None, map(state.passes.payments.get, map(_ID, bookings)))
     is_drawn = any(paid.lot.drawn for payment in payments for paid in payment.paid)
-    return is_drawn or not state.bookings.to_reprice.keys().isdisjoint(map(_ID, bookings))
+    return is_drawn or not state.price_marks.to_reprice.keys().isdisjoint(map(_ID, bookings))
 
 
 def terms_of(state: State, booking: Booking, status: str) -> Terms:
@@ -54,7 +54,7 @@ def terms_of(state: State, booking: Booking, status: str) -> Terms:
         if status == "completed" or booking.id not in state.passes.payments:
             return NO_TERMS
         return Terms(0, _paid(state, booking))
-    if booking.id in state.bookings.to_reprice:
+    if booking.id in state.price_marks.to_reprice:
         return Terms(_cancel_by_ms(state, booking), _paid(state, booking), _will_cost(state, booking))
     if booking.id not in state.passes.payments and not cutoff.may_apply(state, booking):
         return NO_TERMS

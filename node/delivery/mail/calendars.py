@@ -50,7 +50,7 @@ def series_part(
 
     A `CANCEL` can name one date or the whole series. Every other change is a `REQUEST` with all the dates that remain.
     """
-    zone_name = state.bookings.calendars[series.id].timezone
+    zone_name = state.series.calendars[series.id].timezone
     has_others = bool(dates) or not all(map(state.bookings.by_id.__contains__, series.booking_ids))
     if len(cancelled) == 1 and has_others and not changed_ids:
         (part,) = cancelled

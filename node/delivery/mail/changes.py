@@ -68,7 +68,7 @@ def in_words(
 
 def additions(state: State, dates: Sequence[Booking], others: Sequence[Booking]) -> Changes:
     """Return the change that new `dates` make to a series in which the reader has `others`. The first invitation changes nothing."""
-    series = state.bookings.series_of(dates[0])
+    series = state.series.of(dates[0])
     if series is None or all(other.created_at_ms > dates[0].created_at_ms for other in others):
         return Changes()
     if len(dates) == 1 and series.date_of(dates[0].id).restored:

@@ -187,7 +187,7 @@ def _is_released_by_staff(state: State, booking: Booking) -> bool:
 
 def _running_out(event: SeriesEnding, state: State, reader: Reader) -> MailContent | None:
     """Build the reminder that a series runs out, or return None if the series has been extended since."""
-    series = state.bookings.series.get(event.series_id)
+    series = state.series.by_id.get(event.series_id)
     dates = (event.booking,)
     if series is None or series.remind_at_ms:
         return None

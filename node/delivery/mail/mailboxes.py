@@ -64,7 +64,7 @@ class MailGroups:
         entry_id, _ = key
         if isinstance(event, InvitationDue):
             email = _merged_invitations(event, mailed)
-        elif entry_id in state.bookings.series:
+        elif entry_id in state.series.by_id:
             email = _merged_dates(event, group)
         else:
             email = _Merged(trigger=place, places={place}, events=[event])
@@ -150,11 +150,11 @@ def _changes_nothing(state: State, event: Event) -> bool:
 
 def mailed_series(state: State, booking: Booking) -> Series | None:
     """Return the series to which an event's booking belongs, even if its date has been booked anew while the email waited."""
-    series = state.bookings.series_of(booking)
+    series = state.series.of(booking)
     current = state.bookings.by_id.get(booking.id)
     if series is not None or current is None or current.status in LIVE:
         return series
-    own_series = state.bookings.series_by_user.get(booking.user_id, ())
+    own_series = state.series.by_user.get(booking.user_id, ())
     return next((series for series in own_series if booking.id in series.replaced_ids), None)
 
 
@@ -163,14 +163,14 @@ def owners_series(state: State, booking: Booking) -> Series | None:
     series = mailed_series(state, booking)
     if series is None:
         return None
-    calendar = state.bookings.calendars.get(series.id)
+    calendar = state.series.calendars.get(series.id)
     is_one_entry = calendar is not None and calendar.includes_owner
     return series if is_one_entry else None
 
 
 def listed_dates(state: State, due: InvitationDue) -> list[Booking]:
     """Return the bookings that the email is about, by start: those that the mailbox still has, or for a cancellation, no longer has."""
-    series = state.bookings.series.get(due.series_id)
+    series = state.series.by_id.get(due.series_id)
     if due.notice != "cancelled":
         if series is None:
             return [] if due.series_id else [due.booking]
@@ -195,7 +195,7 @@ def cancelled_dates(state: State, due: InvitationDue) -> list[Booking]:
 def attended_dates(state: State, due: InvitationDue, *, only_sent: bool = False) -> list[Booking]:
     """Return the live dates that the recipient's calendar should have under the email's `UID`, by start."""
     address = _recipient_address(state, due)
-    series = state.bookings.series.get(due.series_id)
+    series = state.series.by_id.get(due.series_id)
     if due.series_id and series is None:
         return []
     holder_ids = state.notifications.by_address.get(address, ())

@@ -243,7 +243,7 @@ def _opening(
     changes = due.changes or Changes()
     if due.declined:
         return notice, texts.you_declined
-    if notice == "cancelled" and due.series_id and due.series_id not in state.bookings.series:
+    if notice == "cancelled" and due.series_id and due.series_id not in state.series.by_id:
         return notice, texts.series_gone
     if notice == "cancelled" and any(date.status in LIVE for date in dates):
         return notice, texts.uninvited[bool(due.series_id)]
@@ -278,7 +278,7 @@ def _alert(
     groups: dict[str, list[Booking]] = {}
     places = (troubled_place(state, date) for date in stored if date.status in LIVE)
     for date in sorted(places, key=lambda date: date.start_cell):
-        groups.setdefault((state.bookings.series_of(date) or date).id, []).append(date)
+        groups.setdefault((state.series.of(date) or date).id, []).append(date)
     if not groups:
         return None
     reason = (Fact(texts.reason, plain(alert.reason)),) if alert.reason else ()
@@ -325,7 +325,7 @@ def meeting_calendar(event: InvitationEvent, state: State) -> CalendarPart | Ser
         return None
     if not due.series_id:
         return calendars.booking_part(state, due.booking, due.at_ms, title=title, uninvites=is_cancelled)
-    series = state.bookings.series.get(due.series_id)
+    series = state.series.by_id.get(due.series_id)
     cancelled = []
     changed_ids = set()
     if is_cancelled:

@@ -206,10 +206,10 @@ def _rule_and_days(state: State, booking: Booking, days: Sequence[date]) -> tupl
 
     The stretch has the highest score, where a booked day adds two points and a missing day takes one.
     """
-    series = state.bookings.series_of(booking)
+    series = state.series.of(booking)
     if series is None:
         return "", []
-    calendar = state.bookings.calendars.get(series.id)
+    calendar = state.series.calendars.get(series.id)
     anchor = days[0] if calendar is None else local_start(calendar.pattern, calendar.timezone).date()
     rule = completed(series.rule, anchor)
     booked = set(days)

@@ -99,7 +99,7 @@ def owner_calendar(
         for event in changes
         if event.booking.status not in LIVE
     ]
-    pattern = state.bookings.calendars[series.id].pattern
+    pattern = state.series.calendars[series.id].pattern
     return calendars.series_part(
         state,
         series,

@@ -115,7 +115,7 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "requests.approved_by_user": _approved_by_user,
     "bookings.live_by_day": _live_by_day,
     "bookings.live_by_seat": _live_by_seat,
-    "bookings.marked": attrgetter("bookings.marked._entries", "bookings.marked._by_owner"),
+    "price_marks.live": attrgetter("price_marks.live._entries", "price_marks.live._by_owner"),
     "notifications.by_address": _by_address,
     "bookings.live_by_user": _live_by_user,
     "accounts.session_ends": _session_ends,

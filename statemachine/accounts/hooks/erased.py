@@ -48,7 +48,7 @@ def delete_records(tables: Tables, context: ApplyContext, user_id: str) -> None:
     tables.departures.drop(user_id)
     tables.notifications.end_burst(burst_name("bookings", user_id))
     erase_archived(tables, user_id)
-    tables.bookings.purge_series(user_id)
+    tables.series.purge_user(user_id)
     tables.undo.purge_user(user_id)
     if tables.version < gates.ERASURE_SELLS_NO_MONTH:
         close_accounts(tables, context, user_id=user_id)

@@ -1,6 +1,6 @@
-"""Storage for bookings, their histories and notes, with indexes by user, user and day, seat and series."""
+"""Storage for bookings, their histories and notes, with indexes by user, by user and day, and by seat."""
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
@@ -16,11 +16,9 @@ from deskraft.statemachine.booking.bookings.model import (
     FullBooking,
 )
 from deskraft.statemachine.booking.bookings.quota_totals import QuotaTotals
-from deskraft.statemachine.booking.bookings.start_order import StartOrder
 from deskraft.statemachine.booking.bookings.usage import used_cells
-from deskraft.statemachine.booking.rooms.model import SeriesCalendar
+from deskraft.statemachine.booking.repricing.store import PriceMarkStore
 from deskraft.statemachine.booking.rooms.store import MeetingStore
-from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.keys import day_name, days_of
 from deskraft.statemachine.limits import GUEST_KEPT_MS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -32,13 +30,12 @@ from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.scan_meter import ScanMeter
-from deskraft.statemachine.store.timers import GUEST_DUE, PRICE_DUE, SERIES_DUE, Timers
+from deskraft.statemachine.store.timers import GUEST_DUE, Timers
 
 # Up to this many live booking ids per user and day are stored as a tuple, which every change copies.
 MAX_DAY_TUPLE = 8
 FEW_DAYS = 8  # The most UTC days that a local week can touch.
 _DAY_MS = 24 * 3600 * 1000
-_made_at = attrgetter("created_at_ms")
 
 # Booking ids, oldest first: a tuple up to MAX_DAY_TUPLE ids, a dict above that.
 LiveOfDay = tuple[str, ...] | dict[str, None]
@@ -47,7 +44,7 @@ _OWNER_AND_TIME = attrgetter("user_id", "space_id", "start_cell", "end_cell")
 
 
 class BookingStore:
-    """Stores bookings, series and histories.
+    """Stores bookings and their histories.
 
     Ending or moving a booking updates every index in the same call.
     """
@@ -59,30 +56,23 @@ class BookingStore:
         changes: LastChanges,
         never_booked: NeverBookedStore,
         meetings: MeetingStore,
+        price_marks: PriceMarkStore,
         meter: ScanMeter,
     ) -> None:
         self._meter = meter
         self._meetings = meetings
+        self._price_marks = price_marks
         self._never_booked = never_booked
         self._views = views
         self._changes = changes
         self._timers = timers
         self.by_id: dict[str, Booking] = {}
         self.steps: Pages[BookingChange] = Pages()  # The steps of all histories, in log order.
-        self.series: dict[str, Series] = {}
-        self.calendars: dict[str, SeriesCalendar] = {}  # Each series' calendar entry, by series id.
         # The notes, guest names and subjects of the bookings that have any, by booking id.
         self.details: dict[str, BookingDetails] = {}
         self.continuations: dict[str, Continuation] = {}  # By booking id.
-        self.to_reprice: dict[str, None] = {}  # Ids of the bookings whose new price is not settled.
-        # Ids of the unpaid bookings that were not charged at their start, because their owner was blocked.
-        self.excused: dict[str, None] = {}
         # The remaining attributes are derived indexes and caches.
-        self.marked = StartOrder(meter)  # The live bookings of `to_reprice`.
         self.ids: SplicedPages[str] = SplicedPages()  # Booking ids, in insertion order.
-        # The series of each booking that joined it later, by the booking's id and creation time.
-        self.joined_series: dict[tuple[str, int], str] = {}
-        self.series_by_user: dict[str, list[Series]] = {}  # Each user's series, oldest first.
         self.by_user: dict[str, list[str]] = {}  # Each user's booking ids, oldest first.
         # Each booking's stored history steps, oldest first. Bookings without stored steps have no key.
         self.steps_by_booking: dict[str, tuple[BookingChange, ...]] = {}
@@ -421,32 +411,11 @@ class BookingStore:
             if not self.by_user[booking.user_id]:
                 del self.by_user[booking.user_id]
         del self.by_id[booking.id]
-        if booking.id in self.to_reprice:
-            self.unmark_for_repricing(booking)
-        self.excused.pop(booking.id, None)
+        self._price_marks.drop(booking)
         self.details.pop(booking.id, None)
         self._leave_continued(booking)
         self.continuations.pop(booking.id, None)
         self._drop_history(booking.id)
-
-    def mark_for_repricing(self, booking: Booking) -> None:
-        """Mark a booking to be priced again. While it is confirmed, it has a timer at its start."""
-        self.to_reprice[booking.id] = None
-        self.marked.discard(booking.id)
-        if booking.status in LIVE:
-            self.marked.add(booking)
-        self._changes.note(booking.user_id)
-        if booking.status == "confirmed":
-            self._timers.set(PRICE_DUE + booking.id, booking.start_cell * CELL_MS)
-        else:
-            self._timers.cancel(PRICE_DUE + booking.id)
-
-    def unmark_for_repricing(self, booking: Booking) -> None:
-        """Remove a booking's mark and its timer."""
-        del self.to_reprice[booking.id]
-        self.marked.discard(booking.id)
-        self._changes.note(booking.user_id)
-        self._timers.cancel(PRICE_DUE + booking.id)
 
     def details_of(self, booking: Booking) -> BookingDetails | None:
         """Return the details of a booking, archived or not."""
@@ -507,8 +476,8 @@ class BookingStore:
         self.by_id[booking.id] = booking
         if booking.id in self._meetings.by_booking:
             self._meetings.note_change(booking)
-        if booking.id in self.to_reprice:
-            self.mark_for_repricing(booking)
+        if booking.id in self._price_marks.to_reprice:
+            self._price_marks.mark(booking)
         self._note_change(before, _days(before))
         if _OWNER_AND_TIME(booking) != _OWNER_AND_TIME(before):
             self._note_change(booking, _days(booking))
@@ -599,82 +568,6 @@ class BookingStore:
             else:
                 self.add_history_entry(replace(entry))
         return len(history)
-
-    def add_series(self, series: Series) -> None:
-        """Add a series."""
-        self.series_by_user.setdefault(series.user_id, []).append(series)
-        self._index_series(series)
-
-    def replace_series(self, series: Series) -> None:
-        """Replace the record of a series."""
-        before = self.series[series.id]
-        user_series = self.series_by_user[series.user_id]
-        first = bisect_left(user_series, series.created_at_ms, key=_made_at)
-        at = user_series.index(before, first)
-        self._meter.walk(at - first + len(series.dates))
-        user_series[at] = series
-        self._unindex_series(before)
-        self._index_series(series)
-        self._changes.note(series.user_id)
-
-    def set_series_reminders(self, at_ms: int) -> None:
-        """Set the reminder of every series."""
-        self._meter.charge(2 * len(self.series))
-        for user_series in self.series_by_user.values():
-            user_series[:] = [replace(series, remind_at_ms=at_ms) for series in user_series]
-            for series in user_series:
-                self._index_series(series)
-
-    def _index_series(self, series: Series) -> None:
-        self.series[series.id] = series
-        for key in _joined(series):
-            self.joined_series[key] = series.id
-        if series.remind_at_ms:
-            self._timers.set(SERIES_DUE + series.id, series.remind_at_ms)
-
-    def _unindex_series(self, series: Series) -> None:
-        for key in _joined(series):
-            del self.joined_series[key]
-        self._timers.cancel(SERIES_DUE + series.id)
-
-    def series_of(self, booking: Booking) -> Series | None:
-        """Return the series of a booking, or None."""
-        user_series = self.series_by_user.get(booking.user_id)
-        if user_series is None:
-            return None
-        if self.joined_series and (series_id := self.joined_series.get((booking.id, booking.created_at_ms))):
-            return self.series[series_id]
-        # Any other booking of a series was created in the same millisecond as the series.
-        first = bisect_left(user_series, booking.created_at_ms, key=_made_at)
-        end = bisect_right(user_series, booking.created_at_ms, key=_made_at)
-        self._meter.charge(end - first)
-        return next((series for series in user_series[first:end] if booking.id in series.booking_ids), None)
-
-    def remove_series(self, series: Series) -> None:
-        """Drop an archived series."""
-        self._drop_series(series)
-        self.series_by_user[series.user_id].remove(series)
-        if not self.series_by_user[series.user_id]:
-            del self.series_by_user[series.user_id]
-
-    def purge_series(self, user_id: str) -> None:
-        """Delete a user's series records. The bookings of those series are erased separately."""
-        for series in self.series_by_user.pop(user_id, ()):
-            self._meter.charge(1 + len(series.dates) // 8)
-            self._drop_series(series)
-
-    def _drop_series(self, series: Series) -> None:
-        del self.series[series.id]
-        self.calendars.pop(series.id, None)
-        self._meter.walk(self._meetings.drop_template(series.id))
-        self._unindex_series(series)
-
-
-def _joined(series: Series) -> Iterator[tuple[str, int]]:
-    """Yield the id and creation time of each booking that joined the series after its creation."""
-    for booking_id, date in zip(series.booking_ids, series.dates, strict=False):
-        if date.created_at_ms != series.created_at_ms:
-            yield booking_id, date.created_at_ms
 
 
 def with_details(

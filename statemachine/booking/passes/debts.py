@@ -10,11 +10,11 @@ from typing import NamedTuple
 
 from deskraft.statemachine.accounts.departures.dates import is_day_used, is_held, stays_charged
 from deskraft.statemachine.booking.bookings.model import LIVE
-from deskraft.statemachine.booking.bookings.start_order import EVERYBODY
 from deskraft.statemachine.booking.passes import advances, plans
 from deskraft.statemachine.booking.passes.model import AccountKey, Paid, PassAccount
 from deskraft.statemachine.booking.passes.units import UNITS, is_per_date
 from deskraft.statemachine.booking.repricing.rules import falls_to_receiver, is_waived
+from deskraft.statemachine.booking.repricing.start_order import EVERYBODY
 from deskraft.statemachine.store.tables import Tables
 
 
@@ -120,7 +120,7 @@ def _waived(tables: Tables, account: PassAccount, member_id: str) -> Iterator[_D
     is_leaving = tables.departures.last_day_of(account.key.user_id)  # Receivers may then take debts over.
     candidates = passes.payments_of.get(user_id, {}) if user_id and not is_leaving else passes.payments
     verdicts: dict[tuple[str, str, str], bool] = {}
-    for booking_id in tables.bookings.to_reprice.keys() & candidates.keys():
+    for booking_id in tables.price_marks.to_reprice.keys() & candidates.keys():
         booking = tables.bookings.by_id[booking_id]
         is_holder = booking.user_id in tables.assignments.by_user  # A fixed desk's price depends on the time.
         seat = booking.user_id, booking.space_id, booking.id if is_holder else booking.seat_id

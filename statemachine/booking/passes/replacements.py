@@ -109,7 +109,7 @@ def _replaced_cells(tables: Tables, user_id: str, start_cell: int, end_cell: int
     bits = 0
     for booking_id, place in _places(tables, user_id, start_cell, end_cell):
         seat = place.space_id, place.seat_id
-        if (but and but.id == booking_id) or booking_id in tables.bookings.to_reprice:
+        if (but and but.id == booking_id) or booking_id in tables.price_marks.to_reprice:
             continue
         if tables.spaces.is_room(*seat) or not _needs_pass(tables, user_id, *seat):
             continue

@@ -3,10 +3,10 @@
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.bookings.start_order import EVERYBODY
 from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.booking.passes.replacements import lost_cells
 from deskraft.statemachine.booking.repricing.model import PaymentRound
+from deskraft.statemachine.booking.repricing.start_order import EVERYBODY
 from deskraft.statemachine.limits import EXACT_UNDO_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import Tables
@@ -21,7 +21,7 @@ def start_round(
 
     Refunded passes wait as long as a cancellation can be undone, because the undo needs them.
     """
-    if tables.version >= gates.PRICE_SETTLED_EARLY and tables.bookings.marked.of(user_id):
+    if tables.version >= gates.PRICE_SETTLED_EARLY and tables.price_marks.live.of(user_id):
         tables.meter.charge(START_WORK)
         due_ms = tables.now_ms + (EXACT_UNDO_MS if after_refund else 0)
         tables.rounds.start(PaymentRound(user_id, group_id, after_refund, due_ms))
@@ -39,16 +39,16 @@ def follow_move(tables: Tables, places: tuple[Booking, ...]) -> None:
     for place in replacing:
         for other in _others_during(tables, place):
             if other.id in tables.passes.payments and other.start_cell * CELL_MS > tables.now_ms:
-                tables.bookings.mark_for_repricing(other)
-    if replacing or places[0].id in tables.bookings.to_reprice:
+                tables.price_marks.mark(other)
+    if replacing or places[0].id in tables.price_marks.to_reprice:
         start_round(tables, places[0].user_id)
 
 
 def follow_undo(tables: Tables, booking: Booking) -> None:
     """Follow a booking that has returned. Another booking may have become the free replacement meanwhile."""
     if _may_replace_desk(tables, booking) and _others_during(tables, booking):
-        tables.bookings.mark_for_repricing(booking)
-    if booking.id in tables.bookings.to_reprice:
+        tables.price_marks.mark(booking)
+    if booking.id in tables.price_marks.to_reprice:
         start_round(tables, booking.user_id)
 
 

@@ -47,7 +47,7 @@ def start(tables: Tables, context: ApplyContext) -> None:
             _review_desk(tables, context, desk)
     for user_id in _unblocked_or_regrouped(tables):
         marks.start_round(tables, user_id)
-        if tables.bookings.excused and not has_left(tables, user_id):
+        if tables.price_marks.excused and not has_left(tables, user_id):
             end_excuses(tables, user_id)
 
 
@@ -127,8 +127,8 @@ def _advance(tables: Tables, context: ApplyContext, review: FlatRateReview) -> N
         for booking in map(bookings.by_id.__getitem__, ids):
             if _is_coming(tables, review, booking) and _has_changed(tables, review, booking):
                 if tables.version >= gates.PRICE_SETTLED_EARLY:
-                    bookings.marked.charge_change()
-                bookings.mark_for_repricing(booking)
+                    tables.price_marks.live.charge_change()
+                tables.price_marks.mark(booking)
         unchecked = first
     tables.reviews.put(replace(review, unchecked=unchecked, due_ms=context.now_ms))
     if not unchecked:

@@ -13,7 +13,6 @@ from deskraft.statemachine.accounts.departures.secrecy import outlasts_membershi
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking.approval.held_places import places_of
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.bookings.start_order import EVERYBODY
 from deskraft.statemachine.booking.passes import bills, charging, prices
 from deskraft.statemachine.booking.passes.dues import Dues, Item, amounts, difference, of_unit
 from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Payment
@@ -22,6 +21,7 @@ from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS, Unit, is_per_date
 from deskraft.statemachine.booking.repricing.model import PaymentRound
 from deskraft.statemachine.booking.repricing.rules import coming_bill, is_drawn_on_giver
+from deskraft.statemachine.booking.repricing.start_order import EVERYBODY
 from deskraft.statemachine.booking.waitlist.rules import serve_holders
 from deskraft.statemachine.limits import ENTRY_WORK
 from deskraft.statemachine.record import CELL_MS
@@ -35,7 +35,7 @@ PRICE_WORK = 50  # Work units for the new price of one booking.
 
 def begin(tables: Tables, context: ApplyContext) -> None:
     """Try the bookings that earlier rules have marked. An upgrade step."""
-    if tables.bookings.marked.of(EVERYBODY):
+    if tables.price_marks.live.of(EVERYBODY):
         tables.rounds.put(PaymentRound(EVERYBODY, "", follows_refund=False, due_ms=context.now_ms))
 
 
@@ -56,7 +56,7 @@ def advance(tables: Tables, context: ApplyContext, name: str) -> None:
     """Settle a round's next bookings. At its end, the holder's waitlist entries may use what is left."""
     current = tables.rounds.drop(name)
     position = max(current.after, (context.now_ms // CELL_MS + 1, ""))
-    while (following := tables.bookings.marked.next_after(current.user_id, position)) is not None:
+    while (following := tables.price_marks.live.next_after(current.user_id, position)) is not None:
         position = following
         context.work += VISIT_WORK
         booking = tables.bookings.by_id[position[1]]
@@ -90,8 +90,8 @@ def _try_to_settle(tables: Tables, context: ApplyContext, booking: Booking) -> N
     passes = bills.payment_of(tables, booking).paid
     # A request may yet return to its approved seat, and a giver may yet get a last day.
     if booking.status == "confirmed" and not any(is_drawn_on_giver(booking, paid) for paid in passes):
-        tables.bookings.marked.charge_change()
-        tables.bookings.unmark_for_repricing(booking)
+        tables.price_marks.live.charge_change()
+        tables.price_marks.unmark(booking)
 
 
 def _pay(transaction: Transaction, bill: Payment) -> bool:
@@ -143,7 +143,7 @@ def unpaid_of(tables: Tables, user_id: str, now_ms: int, unit: Unit) -> int:
     """Return what the user's coming bookings lack in a unit, without desks that a last day frees."""
     context, is_desk = ApplyContext(0, now_ms), UNITS[unit].seat_kind == "desk"
     lacking: Counter[Item] = Counter()
-    for start_cell, booking_id in tables.bookings.marked.of(user_id):
+    for start_cell, booking_id in tables.price_marks.live.of(user_id):
         booking = tables.bookings.by_id[booking_id]
         if (
             start_cell * CELL_MS <= now_ms

@@ -22,7 +22,7 @@ from deskraft.statemachine.store.timers import PRICE_DUE
 
 def coming_bill(tables: Tables, booking: Booking) -> Payment | None:
     """Return the payment with the dues of the booking's new price, or None if they stay."""
-    if booking.id not in tables.bookings.to_reprice or booking.user_id in NOBODY:
+    if booking.id not in tables.price_marks.to_reprice or booking.user_id in NOBODY:
         return None
     payment = bills.payment_of(tables, booking)
     price = prices.of_booking(tables, booking)
@@ -72,9 +72,9 @@ def end_excuses(tables: Tables, user_id: str) -> None:
     """Mark an unblocked user's running bookings again, if they were excused. Their timers are due at once."""
     now_cell = tables.now_ms // CELL_MS
     for booking in policies.bookings_of(tables, user_id, now_cell, now_cell + 1):
-        if booking.id in tables.bookings.excused:
-            del tables.bookings.excused[booking.id]
-            tables.bookings.mark_for_repricing(booking)
+        if booking.id in tables.price_marks.excused:
+            del tables.price_marks.excused[booking.id]
+            tables.price_marks.mark(booking)
 
 
 @timer_handler(PRICE_DUE)
@@ -83,10 +83,10 @@ def reprice(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     booking = tables.bookings.by_id[booking_id]
     bill = coming_bill(tables, booking)
     context.work += charging.TRIAL_WORK
-    tables.bookings.unmark_for_repricing(booking)
+    tables.price_marks.unmark(booking)
     payment = bills.payment_of(tables, booking)
     if bill is not None and difference(bill.dues, payment.dues) and _is_locked_out(tables, booking):
-        tables.bookings.excused[booking.id] = None
+        tables.price_marks.excused[booking.id] = None
         bill = replace(bill, dues=intersection(payment.dues, bill.dues))
     changes_payer = any(falls_to_receiver(tables, booking, paid) for paid in payment.paid)
     if not (bill or changes_payer) or not tables.accounts.users[booking.user_id].login_key:

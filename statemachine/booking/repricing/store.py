@@ -1,7 +1,49 @@
-"""Storage for unfinished reviews and rounds. The marks are in `BookingStore.to_reprice`."""
+"""Storage for price marks, and for unfinished reviews and rounds."""
 
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.repricing.model import FlatRateReview, PaymentRound
-from deskraft.statemachine.store.timers import REVIEW_DUE, ROUND_DUE, Timers
+from deskraft.statemachine.booking.repricing.start_order import StartOrder
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.last_changes import LastChanges
+from deskraft.statemachine.store.scan_meter import ScanMeter
+from deskraft.statemachine.store.timers import PRICE_DUE, REVIEW_DUE, ROUND_DUE, Timers
+
+
+class PriceMarkStore:
+    """The marks on bookings whose price is not settled. `BookingStore` updates them when a booking changes."""
+
+    def __init__(self, timers: Timers, changes: LastChanges, meter: ScanMeter) -> None:
+        self._timers = timers
+        self._changes = changes
+        self.to_reprice: dict[str, None] = {}  # Ids of the bookings whose new price is not settled.
+        # Ids of the unpaid bookings that were not charged at their start, because their owner was blocked.
+        self.excused: dict[str, None] = {}
+        self.live = StartOrder(meter)  # Derived. The live bookings of `to_reprice`.
+
+    def mark(self, booking: Booking) -> None:
+        """Mark a booking to be priced again. While it is confirmed, it has a timer at its start."""
+        self.to_reprice[booking.id] = None
+        self.live.discard(booking.id)
+        if booking.status in LIVE:
+            self.live.add(booking)
+        self._changes.note(booking.user_id)
+        if booking.status == "confirmed":
+            self._timers.set(PRICE_DUE + booking.id, booking.start_cell * CELL_MS)
+        else:
+            self._timers.cancel(PRICE_DUE + booking.id)
+
+    def unmark(self, booking: Booking) -> None:
+        """Remove a booking's mark and its timer."""
+        del self.to_reprice[booking.id]
+        self.live.discard(booking.id)
+        self._changes.note(booking.user_id)
+        self._timers.cancel(PRICE_DUE + booking.id)
+
+    def drop(self, booking: Booking) -> None:
+        """Delete every mark of an archived booking."""
+        if booking.id in self.to_reprice:
+            self.unmark(booking)
+        self.excused.pop(booking.id, None)
 
 
 class ReviewStore:

@@ -57,7 +57,7 @@ def start_series(
 ) -> None:
     """Create the single calendar entry of a series, which recurs at the seat and time of `first`."""
     timezone = tables.spaces.by_id[first.space_id].timezone
-    tables.bookings.calendars[series_id] = SeriesCalendar(
+    tables.series.calendars[series_id] = SeriesCalendar(
         series_id, timezone, first if isinstance(first, Alternative) else place_of(first), includes_owner
     )
 
@@ -70,19 +70,19 @@ def has_no_template(tables: Tables, rule: str) -> bool:
 
 def singly_mailed_series(tables: Tables, booking: Booking) -> str:
     """Return the id of the booking's series if its rule makes its dates separate calendar entries for members, or ""."""
-    series = tables.bookings.series_of(booking) if tables.version >= gates.SINGLE_DATES else None
+    series = tables.series.of(booking) if tables.version >= gates.SINGLE_DATES else None
     if series is None or not has_no_template(tables, series.rule):
         return ""
-    calendar = tables.bookings.calendars.get(series.id)
+    calendar = tables.series.calendars.get(series.id)
     return "" if calendar is not None and calendar.includes_owner else series.id
 
 
 def series_date(tables: Tables, booking: Booking) -> SeriesDate | None:
     """Return the booking's series and position for new invitations, or None. Create the series' calendar entry if it is missing."""
-    series = tables.bookings.series_of(booking) if tables.version >= gates.MERGED_INVITATIONS else None
+    series = tables.series.of(booking) if tables.version >= gates.MERGED_INVITATIONS else None
     if series is None:
         return None
-    if series.id not in tables.bookings.calendars:
+    if series.id not in tables.series.calendars:
         start_series(tables, series.id, booking, includes_owner=False)
     return SeriesDate(series.id, series.position_of(booking.id))
 
@@ -195,7 +195,7 @@ def queue_for_owner(tables: Tables, context: ApplyContext, booking: Booking, kin
         and booking.end_cell * CELL_MS > context.now_ms
     ):
         date = series_date(tables, booking)
-        if date is not None and not tables.bookings.calendars[date.series_id].includes_owner:
+        if date is not None and not tables.series.calendars[date.series_id].includes_owner:
             date = None
         queue(
             tables,
@@ -209,8 +209,8 @@ def queue_for_owner(tables: Tables, context: ApplyContext, booking: Booking, kin
 
 def is_in_owners_series(tables: Tables, booking: Booking) -> bool:
     """Return whether the booking is a date of a series that is a single entry in its owner's calendar."""
-    series = tables.bookings.series_of(booking)
-    calendar = None if series is None else tables.bookings.calendars.get(series.id)
+    series = tables.series.of(booking)
+    calendar = None if series is None else tables.series.calendars.get(series.id)
     return calendar is not None and calendar.includes_owner
 
 
@@ -233,7 +233,7 @@ def queue_for_all(tables: Tables, context: ApplyContext, booking: Booking) -> No
         if attendee.series and attendee.status == "invited" and (attendee.user_id or attendee.mailed):
             queue(tables, context, booking, attendee, "updated", Changes(("people",)))
     date = series_date(tables, booking)
-    if date is not None and tables.bookings.calendars[date.series_id].includes_owner:
+    if date is not None and tables.series.calendars[date.series_id].includes_owner:
         queue_for_owner(tables, context, booking, "people")
 
 
@@ -265,9 +265,9 @@ def _is_reachable(tables: Tables, user_id: str) -> bool:
 
 def _new_pending(tables: Tables, key: str, booking: Booking, attendee: Attendee) -> PendingInvitation:
     series_id = "" if attendee.series is None else attendee.series.series_id
-    calendar = tables.bookings.calendars.get(series_id)
+    calendar = tables.series.calendars.get(series_id)
     # If the dates of a series are separate calendar entries, one change can need an email per date.
-    is_by_date = not series_id and tables.bookings.series_of(booking) is not None
+    is_by_date = not series_id and tables.series.of(booking) is not None
     recipient = attendee.user_id or address_consent.mailbox_of(attendee.email)
     return PendingInvitation(
         key=key,
@@ -312,7 +312,7 @@ def send(tables: Tables, context: ApplyContext, key: str) -> None:
     notice: Notice = (
         "cancelled" if not dates else "updated" if pending.changed | pending.cancelled else "invited"
     )
-    if dates and (calendar := tables.bookings.calendars.get(pending.series_id)) is not None:
+    if dates and (calendar := tables.series.calendars.get(pending.series_id)) is not None:
         pattern = calendar.pattern
     changes = pending.changes
     if tables.version >= gates.CHANGES_NAMED and notice == "updated":

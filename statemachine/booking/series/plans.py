@@ -72,7 +72,7 @@ def dates_until_end(tables: Tables, series: Series) -> list[Booking]:
 def adopt(tables: Tables, context: ApplyContext, series: Series, plan: SeriesPlan) -> Series:
     """Store the plan's pattern, and return the series with the plan's rule and days. The caller stores the series."""
     context.work += len(plan.days)
-    calendar = tables.bookings.calendars.get(series.id)
+    calendar = tables.series.calendars.get(series.id)
     includes_owner = calendar is not None and calendar.includes_owner
     invitations.start_series(tables, series.id, plan.pattern, includes_owner=includes_owner)
     before = series.dates or [PlannedDate(0, at, series.created_at_ms) for at in range(len(plan.days))]
@@ -121,18 +121,18 @@ def with_reminder(tables: Tables, context: ApplyContext, series: Series) -> Seri
 
 def schedule_reminders(tables: Tables, _: ApplyContext) -> None:
     """Give the series of earlier rules versions their timers, which then read the dates within the work budget."""
-    tables.bookings.set_series_reminders(UNSCHEDULED_MS)
+    tables.series.set_reminders(UNSCHEDULED_MS)
 
 
 @timer_handler(SERIES_DUE)
 def remind(tables: Tables, context: ApplyContext, series_id: str) -> None:
     """Emit the reminder that a series runs out, unless the series was ended early or is over."""
-    series = tables.bookings.series[series_id]
+    series = tables.series.by_id[series_id]
     context.work += 10 + len(series.booking_ids) // 2
     if series.remind_at_ms == UNSCHEDULED_MS:
-        tables.bookings.replace_series(with_reminder(tables, context, series))
+        tables.series.replace(with_reminder(tables, context, series))
         return
-    tables.bookings.replace_series(replace(series, remind_at_ms=0))
+    tables.series.replace(replace(series, remind_at_ms=0))
     dates = dates_until_end(tables, series)
     if dates and dates[-1].id == series.booking_ids[-1] and dates[-1].start_cell * CELL_MS > context.now_ms:
         last = next(date for date in reversed(dates) if date.status in LIVE)

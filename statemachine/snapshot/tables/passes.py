@@ -69,10 +69,10 @@ def _load_ledger_swept(tables: Tables, number: int) -> None:
     tables.passes.swept = number
 
 
-@table("to_reprice", str, lambda tables, _: listed(tables.bookings.to_reprice), NOT_PERSONAL)
+@table("to_reprice", str, lambda tables, _: listed(tables.price_marks.to_reprice), NOT_PERSONAL)
 def _load_mark(tables: Tables, booking_id: str) -> None:
     require(booking_id in tables.bookings.by_id, "new price for an unknown booking")
-    tables.bookings.mark_for_repricing(tables.bookings.by_id[booking_id])
+    tables.price_marks.mark(tables.bookings.by_id[booking_id])
 
 
 @table(
@@ -97,10 +97,10 @@ def _load_round(tables: Tables, payment_round: PaymentRound) -> None:
     tables.rounds.put(payment_round)
 
 
-@table("excused_bookings", str, lambda tables, _: listed(tables.bookings.excused), NOT_PERSONAL)
+@table("excused_bookings", str, lambda tables, _: listed(tables.price_marks.excused), NOT_PERSONAL)
 def _load_excused(tables: Tables, booking_id: str) -> None:
     require(booking_id in tables.bookings.by_id, "excuse for an unknown booking")
-    tables.bookings.excused[booking_id] = None
+    tables.price_marks.excused[booking_id] = None
 
 
 @table(

@@ -110,7 +110,7 @@ def _series(
     tables: Tables, context: ApplyContext, shift: ZoneShift, editions: Editions, space_ids: set[str]
 ) -> Cursors:
     """Move the usual time of each series, from which it is extended and which calendars show."""
-    calendars = tables.bookings.calendars
+    calendars = tables.series.calendars
     context.work += len(calendars) // SORTED_PER_WORK
     remaining = (
         series_id
@@ -119,7 +119,7 @@ def _series(
     )
     batch = nsmallest(SERIES_AT_ONCE, remaining)
     for count, series_id in enumerate(batch, 1):
-        calendar, series = calendars[series_id], tables.bookings.series[series_id]
+        calendar, series = calendars[series_id], tables.series.by_id[series_id]
         pattern = calendar.pattern
         context.work += SERIES_WORK
         if editions.affects(pattern.start_cell):

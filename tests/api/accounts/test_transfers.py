@@ -85,7 +85,7 @@ def test_leavers_series_goes_to_a_colleague_in_batches(ids, lengths):
             ("guest", "invited", length),
         }
     bookings = world.state.bookings
-    assert [len(series.booking_ids) for series in bookings.series_by_user["bob"]] == lengths
+    assert [len(series.booking_ids) for series in world.state.series.by_user["bob"]] == lengths
     assert not bookings.upcoming_of("ann", world.now_ms)
     assert world.book("late", "A1", user="root").code == "seat-taken"
 

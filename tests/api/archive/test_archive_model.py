@@ -138,8 +138,10 @@ class Pair:
             "series": ("/api/v1/series", place | {"rrule": "FREQ=WEEKLY;COUNT=2"}, who),
         }.get(act.kind):
             return new
-        if act.kind == "cancel series" and known.series:
-            series = list(known.series.values())[act.pick % len(known.series)]
+        if act.kind == "cancel series" and self.model.replica.state.series.by_id:
+            series = list(self.model.replica.state.series.by_id.values())[
+                act.pick % len(self.model.replica.state.series.by_id)
+            ]
             return f"/api/v1/series/{series.id}/cancel", {}, self.owner(series.user_id)
         if act.kind == "cancel series" or not known.by_id:
             return None
@@ -236,7 +238,7 @@ class Pair:
         for booking in every:
             parts = ("",) if booking.user_id == ERASED else ("", "/history", "/calendar")
             reads[self.owner(booking.user_id)] += [f"{BOOKINGS}/{booking.id}{part}" for part in parts]
-        staff += [f"/api/v1/series/{each}" for each in state.bookings.series]
+        staff += [f"/api/v1/series/{each}" for each in state.series.by_id]
         return reads
 
     async def _read(self, node: Node, path: str, who: str) -> Any:

@@ -91,7 +91,7 @@ def test_round_that_exceeds_the_work_budget_continues_after_a_restart(monkeypatc
     world.batch()
     assert list(world.state.passes.payments) == ["A2-0"]
     restart(world)
-    assert (spent(world), list(world.state.bookings.to_reprice)) == (180, ["A2-3"])
+    assert (spent(world), list(world.state.price_marks.to_reprice)) == (180, ["A2-3"])
 
 
 @pytest.mark.parametrize(("version", "minutes"), [(12, 60), (13, 0)])

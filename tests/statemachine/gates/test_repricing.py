@@ -95,7 +95,7 @@ def test_review_that_exceeds_the_work_budget_continues_after_a_restart(monkeypat
     monkeypatch.setattr(reviews, "STEP", 1)
     monkeypatch.setattr(budget, "ENTRY_WORK", 30)
     set_flat_rate(world, on=False)
-    assert "free0" not in world.state.bookings.to_reprice
+    assert "free0" not in world.state.price_marks.to_reprice
     world.state = restore(world.state.freeze().chunks())
     assert minutes_charged(world) == {"ann": 180}
     assert not world.state.reviews.by_number

@@ -17,7 +17,7 @@ from tests.statemachine.support.worlds import assert_valid_and_restorable, drain
 def extended(world):
     """Add a fifth date, and return its title and its people."""
     bookings = world.state.bookings
-    series = bookings.series["s1"]
+    series = world.state.series.by_id["s1"]
     plan = SeriesPlan(series.rule, place_of(bookings.by_id["s1-0"]), (1, 8, 15, 22), series.revision)
     date = world.booking("new", "A1", FREE_CELL + 4 * WEEK, grid=world.grid((OPEN_CELL + 4 * WEEK, 14)))
     send_ok(world, ExtendSeries("s1", plan, (date,), (29,), True))

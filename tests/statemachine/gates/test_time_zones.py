@@ -133,6 +133,6 @@ def test_upgrade_moves_the_usual_time_of_a_series_once():
     restart_with(office, 1)
     book_series(office, "new", "A2", 9)
     upgrade(office)
-    patterns = [calendar.pattern for calendar in office.state.bookings.calendars.values()]
+    patterns = [calendar.pattern for calendar in office.state.series.calendars.values()]
     assert [local_hour(office, pattern.start_cell) for pattern in patterns] == [10, 10]
     assert set(local_hours(office).values()) == {10}

@@ -101,12 +101,12 @@ def test_series_lists_a_replaced_booking_until_that_booking_returns(version, exp
     world = weekly_meeting(version)
     bookings = world.state.bookings
     send_ok(world, CancelBooking("s1-0"))
-    series = bookings.series["s1"]
+    series = world.state.series.by_id["s1"]
     plan = SeriesPlan(series.rule, place_of(bookings.by_id["s1-0"]), (1, 8, 15, 22), series.revision)
     send_ok(world, ExtendSeries("s1", plan, (world.booking("anew", "A2"),), (1,), True, "s1-0"))
-    assert bookings.series["s1"].replaced_ids == expected
+    assert world.state.series.by_id["s1"].replaced_ids == expected
     send_ok(world, RestoreBooking(world.booking("s1-0")))
-    assert bookings.series["s1"].replaced_ids == ()
+    assert world.state.series.by_id["s1"].replaced_ids == ()
 
 
 @before_and_after(gates.INVITATION_SETS_LANGUAGE, "en", "ru")

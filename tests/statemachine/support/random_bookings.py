@@ -71,8 +71,8 @@ def carry_out(
         )
     if kind == "cancel" and live:
         return world.do(CancelBooking(live[many % len(live)].id), **terms)
-    if kind == "rest" and world.state.bookings.series_by_user.get(user):
-        return world.do(CancelSeries(world.state.bookings.series_by_user[user][0].id, "", ""), **terms)
+    if kind == "rest" and world.state.series.by_user.get(user):
+        return world.do(CancelSeries(world.state.series.by_user[user][0].id, "", ""), **terms)
     if kind == "time":
         world.now_ms += HOUR_MS
         world.batch()

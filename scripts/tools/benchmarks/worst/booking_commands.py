@@ -318,7 +318,7 @@ def _decline_series(office: Office) -> Command:
     count = office.size.request(limits.MAX_SERIES_BOOKINGS)
     add_requests(office, office.now_ms + DAY_MS, count)
     ids = tuple(each.id for each in office.held_by_waiters[:count])
-    office.state.bookings.add_series(Series("asked", MEMBER, "FREQ=DAILY", ids, office.now_ms, "1.0"))
+    office.state.series.add(Series("asked", MEMBER, "FREQ=DAILY", ids, office.now_ms, "1.0"))
     shown = tuple((each, office.state.bookings.by_id[each].revision) for each in ids)
     return AnswerSeries("asked", approved=False, shown=shown)
 

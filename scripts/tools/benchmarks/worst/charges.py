@@ -53,7 +53,7 @@ def crowded_office() -> Office:
         ]
         for first in range(0, len(ids), limits.MAX_SERIES_BOOKINGS):
             booking_ids = tuple(ids[first : first + limits.MAX_SERIES_BOOKINGS])
-            state.bookings.add_series(
+            state.series.add(
                 Series(f"{user_id}{first}", user_id, "FREQ=DAILY", booking_ids, office.now_ms, REVISION)
             )
     return office

@@ -185,7 +185,7 @@ class Office(World):
             hours = range(self.size.request(MEMBER_BOOKINGS))
             held = self.held[user_id] = [self.add_booking(user_id, seat, cell(1, hour)) for hour in hours]
             ids = tuple(each.id for each in held[: self.size.request(limits.MAX_SERIES_BOOKINGS)])
-            self.state.bookings.add_series(
+            self.state.series.add(
                 Series(f"series-{user_id}", user_id, "FREQ=DAILY", ids, self.now_ms, REVISION)
             )
 

@@ -255,7 +255,7 @@ def _unpaid_series(office: Office) -> BookSeries:
     office.prepare(series, REGULAR)
     for item in series.items:
         office.state.passes.drop_payment(item.booking_id)
-        office.state.bookings.mark_for_repricing(office.state.bookings.by_id[item.booking_id])
+        office.state.price_marks.mark(office.state.bookings.by_id[item.booking_id])
     return series
 
 
@@ -268,7 +268,7 @@ def _pay_early(office: Office) -> None:
 @timer(ROUND_DUE, "every booking is marked")
 def _try_everybody(office: Office) -> None:
     for booking in office.state.bookings.by_id.values():
-        office.state.bookings.mark_for_repricing(booking)
+        office.state.price_marks.mark(booking)
     office.state.rounds.put(PaymentRound("", "", follows_refund=False, due_ms=office.now_ms))
 
 

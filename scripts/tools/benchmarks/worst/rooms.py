@@ -121,7 +121,7 @@ def _series(office: Office) -> Series:
     ids = _meetings(office, office.size.request(limits.MAX_SERIES_BOOKINGS))
     created_ms = office.state.bookings.by_id[ids[0]].created_at_ms
     series = Series("meetings", REGULAR, "FREQ=DAILY", tuple(ids), created_ms, "1.0")
-    office.state.bookings.add_series(series)
+    office.state.series.add(series)
     return series
 
 
@@ -146,7 +146,7 @@ def _extend_series(office: Office) -> Command:
     (last,), items = _meetings(office, 1), _full_lists(office)
     ids = (*(f"archived{number}" for number in range(limits.MAX_SERIES_HISTORY - 1)), last)
     booking = office.state.bookings.by_id[last]
-    office.state.bookings.add_series(Series("long", REGULAR, "FREQ=DAILY", ids, booking.created_at_ms, "1.0"))
+    office.state.series.add(Series("long", REGULAR, "FREQ=DAILY", ids, booking.created_at_ms, "1.0"))
     plan = SeriesPlan("FREQ=DAILY", place_of(booking), tuple(range(len(ids))), "1.0")
     wants = tuple(office.want(item.booking_id, 0, cell(EMPTY_DAY, 1 + at)) for at, item in enumerate(items))
     return ExtendSeries("long", plan, wants, tuple(range(len(ids), len(ids) + len(wants))), False)
@@ -194,7 +194,7 @@ def _remind_owners(office: Office) -> None:
     ids = (*(f"archived{number}" for number in range(limits.MAX_SERIES_HISTORY - 1)), last.id)
     for number in range(office.size.request(2 * limits.MAX_DUE_PER_ENTRY)):
         series = Series(f"long{number}", REGULAR, "FREQ=DAILY", ids, office.now_ms, "1.0", (), office.now_ms)
-        office.state.bookings.add_series(series)
+        office.state.series.add(series)
 
 
 @command(TransferHoldings, "of a series of meetings")
@@ -245,7 +245,7 @@ def _erase_from_templates(office: Office) -> Command:
     ids = (office.held[REGULAR][-1].id,)
     for number in range(office.size.request(limits.MAX_MEETINGS_PER_MEMBER)):
         series = Series(f"changed{number}", REGULAR, "FREQ=DAILY", ids, office.now_ms, "1.0")
-        office.state.bookings.add_series(series)
+        office.state.series.add(series)
         office.state.meetings.put_template(SeriesTemplate(series.id, REGULAR, "Title", Invitations(invitees)))
     return DeleteAccount(MEMBER)
 

@@ -55,8 +55,8 @@ def _stuck(office: Office) -> None:
     pattern = place_of(office.held[MEMBER][0])
     for number in range(office.size.table(MANY_SERIES)):
         name, user_id = f"moved{number}", office.people[number % len(office.people)]
-        state.bookings.add_series(Series(name, user_id, "FREQ=DAILY", (), office.now_ms, REVISION))
-        state.bookings.calendars[name] = SeriesCalendar(name, zone, pattern, includes_owner=True)
+        state.series.add(Series(name, user_id, "FREQ=DAILY", (), office.now_ms, REVISION))
+        state.series.calendars[name] = SeriesCalendar(name, zone, pattern, includes_owner=True)
     _record(office, zone, 1)
     for seat in range(len(state.spaces.by_id[SPACE].seats)):
         office.add_booking(office.people[seat % len(office.people)], seat, cell(0, -1))

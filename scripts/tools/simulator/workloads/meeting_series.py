@@ -34,9 +34,7 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], r
     dates = [
         (booking.id, series.id)
         for booking in own
-        if booking.space_id == ROOMS
-        and booking.status in LIVE
-        and (series := state.bookings.series_of(booking))
+        if booking.space_id == ROOMS and booking.status in LIVE and (series := state.series.of(booking))
     ]
     invited, roll = sorted(state.meetings.by_member.get(user_id, ())), rng.random()
     if invited and roll < 0.15:
@@ -52,7 +50,7 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], r
     if roll < 0.5:
         return "rest", CancelSeries(series_id, "", name)
     if roll < 0.65 and state.version >= SINCE["ExtendSeries"]:
-        return "extend-series", _extension(state, state.bookings.series[series_id], name, rng)
+        return "extend-series", _extension(state, state.series.by_id[series_id], name, rng)
     sets_title, sets_list = rng.choice(((True, False), (False, True), (True, True)))
     subject, new_list = name if sets_title else None, invitations if sets_list else None
     if new_list is not None and roll < 0.85 and state.version >= SINCE["AttendeeEdit"]:
@@ -90,7 +88,7 @@ def complaints(acts: list[Act], state: State) -> Iterator[str]:
     # A simulated upgrade begins under released rules, whose changes of a series skip its cancelled dates.
     before_upgrade = [act.operation.command for act in acts if act.version < gates.CANCELLED_DATES_FOLLOW]
     for booking in state.bookings.by_id.values():
-        series = state.bookings.series_of(booking)
+        series = state.series.of(booking)
         if series is None or booking.status not in LIVE or series.id in uncertain:
             continue
         details = state.bookings.details.get(booking.id)

@@ -181,7 +181,7 @@ def regular(person: Person, name: str, state: State, rng: random.Random) -> Chos
     if roll < 0.69:
         return "erase", EraseAccount(person.password)
     if roll < 0.72:
-        series = state.bookings.series_by_user.get(person.id)
+        series = state.series.by_user.get(person.id)
         return _rest_of(rng.choice(series), name, state, rng) if series else None
     if not mine:
         return None
@@ -224,7 +224,7 @@ def clerk(name: str, state: State, regulars: tuple[str, ...], rng: random.Random
             return "book-guest", BookFor("", f"guest {name}", name, some_place(name, grid, rng))
         return "book-for", BookFor(rng.choice(regulars), "", "", some_place(name, grid, rng))
     target = rng.choice(theirs)
-    series = state.bookings.series_of(target) if state.version > 2 else None
+    series = state.series.of(target) if state.version > 2 else None
     if series is not None and target.status == "requested" and roll < 0.75:
         return "answer-series", AnswerSeries(series.id, approved=roll > 0.55)
     if series is not None and roll < 0.5:
