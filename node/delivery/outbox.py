@@ -2,7 +2,7 @@
 
 **Only committed events are delivered.** Events come from applied entries, up to a *read index* that a majority has confirmed
 for this leader (`Confirm`). Every delivered event is therefore committed and also durable on this node (the read index passes
-the durability gate of `node/pipeline.py`), and a partitioned leader delivers nothing.
+the hold-back queue of `node/pipeline.py`), and a partitioned leader delivers nothing.
 
 **No event is lost.** Durable progress is in the replicated state. Each sink's `SinkScheduler`
 (`node/delivery/sink_scheduler.py`) holds newer progress in memory and discards it on loss of leadership. The next leader

@@ -19,7 +19,7 @@ import errno
 from collections import deque
 from typing import NamedTuple
 
-MAX_GATE_TURNS = 4_096  # Limit on the pipeline turns whose effects are waiting for a disk sync.
+MAX_HELD_TURNS = 4_096  # Limit on the pipeline turns whose effects are waiting for a disk sync.
 # Limit on the total size of the journal frames that are waiting for a disk sync.
 MAX_UNSYNCED_BYTES = 32 << 20
 SYNC_SECONDS = 10.0  # The node stops if frames are pending and none becomes durable for this long.
@@ -37,7 +37,7 @@ HEARD_SECONDS = 0.1
 class Limits(NamedTuple):
     """Limits on the amount and the age of pending disk work."""
 
-    gate_turns: int = MAX_GATE_TURNS
+    held_turns: int = MAX_HELD_TURNS
     unsynced_bytes: int = MAX_UNSYNCED_BYTES
     sync_seconds: float = SYNC_SECONDS
     call_seconds: float = DISK_CALL_SECONDS
@@ -96,12 +96,12 @@ class DiskWatch:
         """Record the end of a disk call. An unknown `call` is ignored."""
         self._calls.pop(call, None)
 
-    def is_congested(self, gate_turns: int) -> bool:
+    def is_congested(self, held_turns: int) -> bool:
         """Return whether the pending disk work has reached a limit.
 
-        `gate_turns` is the number of turns whose effects await a sync.
+        `held_turns` is the number of turns whose effects await a sync.
         """
-        return gate_turns >= self._limits.gate_turns or self._unsynced_bytes >= self._limits.unsynced_bytes
+        return held_turns >= self._limits.held_turns or self._unsynced_bytes >= self._limits.unsynced_bytes
 
     @property
     def silent_seconds(self) -> float:

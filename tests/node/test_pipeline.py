@@ -386,7 +386,7 @@ def test_snapshot_install_cancels_state_checksum() -> None:
 
 
 @pytest.mark.parametrize(
-    "limits", [Limits(gate_turns=1), Limits(gate_turns=2), Limits(gate_turns=30), Limits(unsynced_bytes=1)]
+    "limits", [Limits(held_turns=1), Limits(held_turns=2), Limits(held_turns=30), Limits(unsynced_bytes=1)]
 )
 def test_unsynced_work_is_bounded_by_backpressure(limits: Limits) -> None:
     """While too much waits for a disk sync, the member accepts no entries and refuses forwarded commands. It resumes after the sync."""
@@ -396,8 +396,8 @@ def test_unsynced_work_is_bounded_by_backpressure(limits: Limits) -> None:
         bench.append(first, first, commit_index=1)
         first = bench.pipeline.core.journal.last_index + 1
     assert bench.pipeline.congested
-    assert len(bench.unsynced) <= limits.gate_turns
-    assert len(bench.pipeline._gate) <= limits.gate_turns + 1
+    assert len(bench.unsynced) <= limits.held_turns
+    assert len(bench.pipeline._hold_back) <= limits.held_turns + 1
     bench.pipeline.receive(LEADER, m.encode(m.Forward([7], [b"x"])))
     assert bench.sent[-1] == (LEADER, m.Refused([7], overloaded=True))
     bench.sync()

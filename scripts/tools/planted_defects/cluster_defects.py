@@ -513,7 +513,7 @@ def no_reserve(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Reserves, "suffice", lambda *_: True)
 
 
-def gate_unbounded(patch: pytest.MonkeyPatch) -> None:
+def hold_back_unbounded(patch: pytest.MonkeyPatch) -> None:
     """Plant a defect: a member applies no backpressure, however much work is waiting for its disk."""
     patch.setattr(DiskWatch, "is_congested", lambda *_: False)
 

@@ -124,7 +124,7 @@ def hung_disks() -> Settings:
     return Settings(
         faults=("hung_disk", "slow_disk"),
         fault_every_seconds=1.5,
-        limits=PATIENCE._replace(gate_turns=30),
+        limits=PATIENCE._replace(held_turns=30),
     )
 
 

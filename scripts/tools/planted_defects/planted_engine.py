@@ -78,7 +78,7 @@ ENGINE: list[Control] = [
         "effects-before-sync",
         "early acknowledgements, invariant 4",
         "acknowledgements, votes and responses are sent before their data is durable",
-        "G7, the gate of the driver",
+        "G7, the hold-back queue of the driver",
         "nothing waits for the disk",
         InWorld(kinds.power_cuts, cluster_defects.effects_before_sync),
         "on its disk|missing|another|two leaders|stopped|before entry|stale" + kinds.HISTORY,

@@ -126,12 +126,12 @@ OWN: list[Control] = [
         "does not answer",
     ),
     Control(
-        "unbounded-gate",
+        "unbounded-hold-back",
         "a slow disk",
         "the queue for a slow disk grows without bound",
         "`DiskWatch.is_congested`: the member accepts no input until the disk has caught up",
         "the member keeps accepting input",
-        InWorld(kinds.hung_disks, patch=cluster_defects.gate_unbounded),
+        InWorld(kinds.hung_disks, patch=cluster_defects.hold_back_unbounded),
         "pile up",
     ),
     Control(

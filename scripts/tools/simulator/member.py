@@ -397,7 +397,7 @@ class SimNode(VirtualMember):
         if self.disk.reported_low:
             self.low_at = self._timeline.now
         self.world.check(self)
-        if (waiting := len(self.pipeline._gate)) > self.world.settings.limits.gate_turns + 1:
+        if (waiting := len(self.pipeline._hold_back)) > self.world.settings.limits.held_turns + 1:
             raise ViolationError(f"{self.node_id} lets {waiting} turns pile up behind its disk")
         super().turned(applied)
 
