@@ -19,7 +19,7 @@ from deskraft.statemachine.spaces.spaces.model import Affected, Limit, ZoneRules
 EVENT_WORK = 25  # Work units for one change of the tables, including its event.
 
 
-class Verdict(NamedTuple):
+class WaitlistChecks(NamedTuple):
     """The cached, seat-independent checks of a waitlist entry.
 
     Holds whether the request is valid, the zones that are closed to its user, and the limit that a booking would exceed.
@@ -55,7 +55,7 @@ class ApplyContext:
         "now_ms",
         "refunded_groups",
         "upcoming",
-        "verdicts",
+        "waitlist_checks",
         "work",
     )
 
@@ -69,7 +69,7 @@ class ApplyContext:
         self.may_start = True  # True if the work budget lets the current command start.
         # Cached checks, by user and waitlist entry. Cleared before each command.
         # A rule that changes a user's bookings or limits must remove that user's entries.
-        self.verdicts: dict[str, dict[str, Verdict]] = {}
+        self.waitlist_checks: dict[str, dict[str, WaitlistChecks]] = {}
         # Cache keyed by (user id, space id, is room). Cleared before each command, whose items then share one scan of the
         # user's bookings.
         self.upcoming: dict[tuple[str, str, bool], Upcoming] = {}

@@ -88,7 +88,7 @@ def is_busy(tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rul
 def run(tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule) -> Outcome:
     """Apply a command that passed the checks, and attribute it to its sender in the feed and the security log."""
     accounts, audit, user_id = tables.accounts, tables.audit, envelope.scope
-    context.verdicts.clear()
+    context.waitlist_checks.clear()
     context.upcoming.clear()
     token = accounts.tokens.get(envelope.session_id) if rule.session else None
     if token is not None:

@@ -31,7 +31,13 @@ from deskraft.node.config.cluster_file import Config, ConfigError, NodeAddress, 
 from deskraft.node.config.join_file import JoinFile, file_name, load_join_file
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.config.yaml_source import ConfigValueError
-from deskraft.node.raft.membership import Configuration, ConfigurationAt, MemberEntry, Verdict, why_stopped
+from deskraft.node.raft.membership import (
+    AdmissionDecision,
+    Configuration,
+    ConfigurationAt,
+    MemberEntry,
+    why_stopped,
+)
 from deskraft.node.transport.certificates import trusting
 from deskraft.wire.cluster import ClusterStatus
 from deskraft.wire.expiries import tells_of_expiry, with_renewal_page
@@ -273,7 +279,7 @@ def _names(record: ClusterStatus, join: Join) -> bool:
             "these addresses, or change them with deskraft cluster move",
         )
     if member.incarnation:
-        verdict = Verdict("other-disk", final=True, index=record.configuration_index)
+        verdict = AdmissionDecision("other-disk", final=True, index=record.configuration_index)
         raise JoinError(EXIT_FAILED, why_stopped(join.node_id, verdict, had_data=False))
     return True
 

@@ -12,7 +12,7 @@ has already applied the upgrade.
 """
 
 from deskraft.node.errors import FailStopError, OtherProgramError
-from deskraft.node.raft.membership import Verdict, why_stopped
+from deskraft.node.raft.membership import AdmissionDecision, why_stopped
 from deskraft.node.raft.program import OTHER_VERSION
 from deskraft.statemachine.versions import UnknownVersionError
 
@@ -38,10 +38,10 @@ class Admission:
     def __init__(self) -> None:
         self._welcome_index = -1
         # The pending refusal, and the time at which it stops this member.
-        self._refused: tuple[Verdict, float] | None = None
+        self._refused: tuple[AdmissionDecision, float] | None = None
         self._version = 0  # The cluster's rules version, if a peer rejected this member as too old.
 
-    def note(self, verdict: Verdict, now: float, last_index: int = 0) -> None:
+    def note(self, verdict: AdmissionDecision, now: float, last_index: int = 0) -> None:
         """Record the verdict of a peer that this member dialled.
 
         A follower's refusal is ignored if it is based on an entry at or below the local `last_index`: the

@@ -29,7 +29,7 @@ from hashlib import blake2b
 import msgspec
 
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.raft.membership import Introduction, Verdict
+from deskraft.node.raft.membership import AdmissionDecision, Introduction
 from deskraft.node.raft.messages import MAX_MESSAGE_BYTES
 
 # Size limit of the first handshake message; enough for two addresses of 260 bytes and three random ids of 32 bytes.
@@ -62,7 +62,7 @@ class Party:
     node_id: str
     secret: Keyring
     introduce: Callable[[], Introduction]
-    check_admission: Callable[[Introduction], Verdict]
+    check_admission: Callable[[Introduction], AdmissionDecision]
 
 
 class Hello(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=True):
@@ -80,7 +80,7 @@ class HelloReply(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fi
     """The listener's response to `Hello`, and the only message that the listener sends."""
 
     nonce: bytes
-    verdict: Verdict
+    verdict: AdmissionDecision
 
 
 _hello_decoder = msgspec.msgpack.Decoder(Hello)
@@ -151,7 +151,7 @@ class Dialler:
         self._received = b""
         self._key: _FrameKey | None = None
         # The listener's admission decision; None until it is authenticated.
-        self.verdict: Verdict | None = None
+        self.verdict: AdmissionDecision | None = None
 
     def opening(self) -> bytes:
         """Return the encoded hello message with its MAC."""
@@ -200,7 +200,7 @@ class Listener:
         self._read_bytes = 0  # Bytes of the buffer that have been consumed.
         self._key: _FrameKey | None = None
         self.introduction: Introduction | None = None  # From an authentic hello, which may still be a replay.
-        self.verdict: Verdict | None = None
+        self.verdict: AdmissionDecision | None = None
         self.proven = False  # True once a valid frame has shown that the hello was not a replay.
 
     def received(self, data: bytes) -> bytes:

@@ -18,7 +18,7 @@ from scripts.tools.chaos.faults import InjectedFault
 from scripts.tools.chaos.requirements import command, table
 from scripts.tools.chaos.requirements.run import Outcome, Plan, run
 from scripts.tools.chaos.requirements.table import FAILED, HANG, KILL, NOT_JUDGED, PASSED
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import Call
 from scripts.tools.checkers.history import Book, Operation
 from scripts.tools.cluster import cluster
@@ -59,14 +59,14 @@ def test_race_needs_exactly_one_winner(answers: list[str | None], result: str) -
         )
         for number, answer in enumerate(answers)
     ]
-    verdict = Verdict()
+    verdict = RunFindings()
     assert table.consistent(operations, [("A1", 0)], verdict).result == result
     assert verdict.ok == (result == PASSED)
 
 
 @pytest.mark.parametrize(("refusals", "result"), [(10, PASSED), (11, FAILED)])
 def test_429_is_no_answer(refusals: int, result: str) -> None:
-    verdict = Verdict()
+    verdict = RunFindings()
     assert table.available(CALLS + [LOOK._replace(status=429)] * refusals, verdict).result == result
     assert verdict.ok == (result == PASSED)
 
@@ -85,7 +85,7 @@ def test_429_is_no_answer(refusals: int, result: str) -> None:
 def test_p99_is_judged_overall_and_around_each_kill(
     due: float, count: int, seconds: float, result: str
 ) -> None:
-    verdict = Verdict()
+    verdict = RunFindings()
     calls = CALLS + [LOOK._replace(began=due, seconds=seconds)] * count
     assert table.fast(calls, INJECTED, verdict).result == result
     assert verdict.ok == (result == PASSED)
@@ -94,14 +94,14 @@ def test_p99_is_judged_overall_and_around_each_kill(
 @pytest.mark.parametrize("due", [49.99, 57, 70])
 @pytest.mark.parametrize(("seconds", "result"), [(1.5, PASSED), (1.51, FAILED)])
 def test_one_long_call_fails_a_hang(due: float, seconds: float, result: str) -> None:
-    verdict = Verdict()
+    verdict = RunFindings()
     calls = [*CALLS, LOOK._replace(began=due, seconds=seconds)]
     assert table.hung_node(calls, INJECTED, verdict).result == result
     assert verdict.ok == (result == PASSED)
 
 
 def test_row_without_measurements_is_not_judged_and_fails_the_run() -> None:
-    verdict = Verdict()
+    verdict = RunFindings()
     rows = [
         table.consistent([], [], verdict),
         table.available([], verdict),

@@ -10,7 +10,7 @@ from scripts.tools import system_programs
 from scripts.tools.chaos import checker, injection, service
 from scripts.tools.chaos.faults import FAULTS, FaultKind, InjectedFault, Nemesis, testbed
 from scripts.tools.chaos.faults.testbed import FaultSetupError
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import Call
 from scripts.tools.cluster.cluster import ProcessCluster
 
@@ -19,8 +19,8 @@ UNAVAILABLE = LOOK._replace(status=503, code="unavailable", final=False)
 OVERLOADED = LOOK._replace(status=429, code="overloaded")
 
 
-def judged(calls: list[Call], faults: list[InjectedFault]) -> Verdict:
-    verdict = Verdict()
+def judged(calls: list[Call], faults: list[InjectedFault]) -> RunFindings:
+    verdict = RunFindings()
     healthy = service.on_healthy_nodes(calls, faults, node_count=3)
     service.check_availability(healthy, service.honest(calls, faults), verdict)
     return verdict
@@ -90,7 +90,7 @@ def test_time_without_service_is_the_time_in_which_clients_wait_in_vain(
 
 def test_run_without_requests_or_writes_does_not_pass() -> None:
     assert judged([], []).word == "error"
-    verdict = Verdict()
+    verdict = RunFindings()
     checker.check_client_history([], verdict)
     assert verdict.word == "error"
 
@@ -101,7 +101,7 @@ async def test_unequal_digests_at_one_index_are_wrong_data(digests: str, violati
     statuses = [SimpleNamespace(applied_index=7, digest=digest) for digest in digests]
     cluster = ProcessCluster(nodes, folder=None, session=None)
     cluster.statuses = AsyncMock(return_value=dict(zip(cluster.nodes, statuses, strict=True)))
-    verdict = Verdict()
+    verdict = RunFindings()
     await checker.check_digests(cluster, verdict)
     assert (len(verdict.safety), verdict.errors) == (violations, [])
 
@@ -131,13 +131,13 @@ async def test_fault_whose_set_up_failed_is_an_error(monkeypatch: pytest.MonkeyP
 @pytest.mark.parametrize(
     ("verdict", "line"),
     [
-        (Verdict(timing=["x"]), "VIOLATED: too slow (1), no data lost or doubled; seed 1"),
-        (Verdict(safety=["x"]), "VIOLATED: DATA LOST, DOUBLED OR WRONG (1); seed 1"),
-        (Verdict(errors=["x"]), "ERROR: a fault or check could not be carried out (1); seed 1"),
-        (Verdict(not_judged=["skew"]), "OK: no data lost or doubled; seed 1; NOT JUDGED: skew"),
+        (RunFindings(timing=["x"]), "VIOLATED: too slow (1), no data lost or doubled; seed 1"),
+        (RunFindings(safety=["x"]), "VIOLATED: DATA LOST, DOUBLED OR WRONG (1); seed 1"),
+        (RunFindings(errors=["x"]), "ERROR: a fault or check could not be carried out (1); seed 1"),
+        (RunFindings(not_judged=["skew"]), "OK: no data lost or doubled; seed 1; NOT JUDGED: skew"),
     ],
 )
-def test_last_line_names_the_kind_of_failure(verdict: Verdict, line: str) -> None:
+def test_last_line_names_the_kind_of_failure(verdict: RunFindings, line: str) -> None:
     assert verdict.line("seed 1") == line
 
 

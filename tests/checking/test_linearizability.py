@@ -25,7 +25,7 @@ from scripts.tools.checkers.history import (
     Request,
     settled,
 )
-from scripts.tools.checkers.linearizability import Verdict, check, check_history
+from scripts.tools.checkers.linearizability import PartResult, check, check_history
 from scripts.tools.checkers.models import NOT_FOUND, TAKEN, SeatModel, UserModel
 
 FOREVER = math.inf
@@ -339,7 +339,7 @@ def mutated(operations: list[Operation], rng: random.Random) -> list[Operation]:
     ]
 
 
-def _check(operations: list[Operation], about: str) -> Verdict:
+def _check(operations: list[Operation], about: str) -> PartResult:
     if about == "seat":
         return check("seat", SeatModel(operations), operations)
     return check("user", UserModel(), operations)

@@ -10,6 +10,7 @@ from deskraft.node.raft.admission import DOUBTED_SECONDS, REFUSED_SECONDS, Admis
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.membership import (
     MAX_GIVEN_UP,
+    AdmissionDecision,
     Change,
     ChangeKind,
     Configuration,
@@ -17,7 +18,6 @@ from deskraft.node.raft.membership import (
     Introduction,
     MemberEntry,
     RefusedChangeError,
-    Verdict,
     changed,
     check_admission,
     pinned,
@@ -625,7 +625,7 @@ def test_member_rejected_by_follower_stops_after_timeout_unless_its_log_catches_
     """A follower refuses a member's connection because of an unknown disk, but cannot mark the refusal as final. The member
     stops only after `DOUBTED_SECONDS`, and keeps running if its own log reaches the index in the refusal.
     """
-    refusal, empty, filled = Verdict("other-disk", final=False, index=157), Admission(), Admission()
+    refusal, empty, filled = AdmissionDecision("other-disk", final=False, index=157), Admission(), Admission()
     empty.note(refusal, 0.0, last_index=1)
     filled.note(refusal, 0.0, last_index=346)
     empty.tick("n3", 0, range(1, 2), 2 * REFUSED_SECONDS)

@@ -9,7 +9,7 @@ from unittest.mock import ANY
 import pytest
 
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.raft.membership import Introduction, Verdict
+from deskraft.node.raft.membership import AdmissionDecision, Introduction
 from deskraft.node.transport.handshake import MAX_ANSWER_BYTES
 from scripts.tools.members.mesh import (
     LINES,
@@ -256,7 +256,7 @@ async def test_peers_with_incompatible_state_machine_rules_refuse_each_other(
     net: Net, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The two releases would apply the same entries differently. Each side logs the remedy once."""
-    other = Verdict("other-rules", final=False, index=1)
+    other = AdmissionDecision("other-rules", final=False, index=1)
     one = await net.end("n1", refuses={"n2": other})
     two = await net.end("n2", refuses={"n1": other})
     await until(lambda: len(one.greeted) > 1 and len(two.greeted) > 1)

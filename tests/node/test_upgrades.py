@@ -9,7 +9,7 @@ import pytest
 from deskraft.node import leader_tasks, upgrades
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.errors import OtherProgramError, StorageError
-from deskraft.node.raft.membership import Verdict
+from deskraft.node.raft.membership import AdmissionDecision
 from deskraft.node.raft.program import Program
 from deskraft.node.replica import NotYetError
 from deskraft.statemachine.accounts.sessions.model import OpenSession
@@ -140,7 +140,7 @@ def test_old_release_is_refused_by_peers_after_rules_version_is_raised() -> None
     assert leader.check_admission(late.introduction()).code == ""
     leader.program, leader.state.version = NEW, 2
     verdict = leader.check_admission(late.introduction())
-    assert verdict == Verdict("other-version", final=True, index=2)
+    assert verdict == AdmissionDecision("other-version", final=True, index=2)
     late.greeted(leader.node_id, verdict)
     with pytest.raises(OtherProgramError, match=STOPS):
         late.tick()

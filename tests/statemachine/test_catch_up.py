@@ -120,11 +120,11 @@ def test_applying_pending_closure_clears_waitlist_decision_cache():
     scene = Scene()
     scene.pend()
     context, command = scene.context(), CancelBooking("A0-1")
-    context.verdicts["somebody"] = {}
+    context.waitlist_checks["somebody"] = {}
     deferred.before_command(
         scene.state, context, Envelope(1, "", "", b"", 0, 0, "", command), RULES[CancelBooking]
     )
-    assert context.verdicts == {}
+    assert context.waitlist_checks == {}
 
 
 def test_new_booking_first_applies_pending_closure_to_overlapping_bookings():

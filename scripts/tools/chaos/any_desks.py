@@ -13,7 +13,7 @@ from itertools import cycle
 from deskraft import AsyncClient
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.statemachine.versions import SINCE
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import FIRST_DAY, OPEN_SPACE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 
@@ -73,7 +73,7 @@ class Rushes:
 
 
 @contextlib.asynccontextmanager
-async def rushing(cluster: ProcessCluster, seconds: float, verdict: Verdict) -> AsyncIterator[None]:
+async def rushing(cluster: ProcessCluster, seconds: float, verdict: RunFindings) -> AsyncIterator[None]:
     """Ask for any desk during the `async with` block, which lasts about `seconds`, then check the results."""
     await cluster.wait_for_version(SINCE["BookFirstFree"])
     async with contextlib.AsyncExitStack() as stack:

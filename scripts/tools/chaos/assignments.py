@@ -10,7 +10,7 @@ from typing import Literal, NamedTuple
 from deskraft import AsyncClient
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.statemachine.versions import SINCE
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import FIRST_DAY, FIXED_SPACE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 
@@ -92,7 +92,7 @@ class Races:
 
 
 @asynccontextmanager
-async def racing(cluster: ProcessCluster, seconds: float, verdict: Verdict) -> AsyncIterator[None]:
+async def racing(cluster: ProcessCluster, seconds: float, verdict: RunFindings) -> AsyncIterator[None]:
     """Run fixed-desk races during the `async with` block, which lasts about `seconds`, then check their results."""
     await cluster.wait_for_version(SINCE["AssignSeat"])
     async with AsyncClient(cluster.urls) as client:

@@ -28,7 +28,7 @@ import aiohttp
 from deskraft.node.backup.verify import examine_directories
 from scripts.tools.chaos.clients import HttpWorker
 from scripts.tools.chaos.faults.archive import archive_metrics
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import KeyedWrite, Workload
 from scripts.tools.checkers.history import Book, Listed, Operation, ReadUser
 from scripts.tools.checkers.linearizability import check_history
@@ -74,7 +74,7 @@ async def check_idempotency(
     workload: Workload,
     session: aiohttp.ClientSession,
     rng: random.Random,
-    verdict: Verdict,
+    verdict: RunFindings,
 ) -> None:
     """Replay a sample of writes whose idempotency keys have not expired, and compare the statuses."""
 
@@ -104,7 +104,7 @@ async def check_idempotency(
         verdict.not_judged.append("replayed idempotency keys")
 
 
-async def check_digests(cluster: ProcessCluster, verdict: Verdict) -> None:
+async def check_digests(cluster: ProcessCluster, verdict: RunFindings) -> None:
     """Check that all nodes reach one log index with one digest."""
     try:
         await cluster.wait_until_equal(EQUAL_SECONDS)
@@ -114,7 +114,7 @@ async def check_digests(cluster: ProcessCluster, verdict: Verdict) -> None:
         verdict.errors.append(f"the nodes' data could not be compared: {error}")
 
 
-async def check_archive(cluster: ProcessCluster, limits: Mapping[str, int], verdict: Verdict) -> None:
+async def check_archive(cluster: ProcessCluster, limits: Mapping[str, int], verdict: RunFindings) -> None:
     """Kill the members and verify their files offline."""
     rows = max([(await archive_metrics(cluster, node)).get("rows", 0) for node in cluster])
     cluster.kill_all()
@@ -127,7 +127,7 @@ async def check_archive(cluster: ProcessCluster, limits: Mapping[str, int], verd
 
 
 async def final_reads(
-    cluster: ProcessCluster, workload: Workload, session: aiohttp.ClientSession, verdict: Verdict
+    cluster: ProcessCluster, workload: Workload, session: aiohttp.ClientSession, verdict: RunFindings
 ) -> None:
     """Read every user's bookings from every node into the history, and check that no seat is booked twice."""
     history = workload.history
@@ -169,7 +169,7 @@ class Auditor(HttpWorker):
         super().__init__(workload, f"final {user_id}", session, urls)
         self.user_id = user_id
 
-    async def authenticate(self, login: str, verdict: Verdict) -> bool:
+    async def authenticate(self, login: str, verdict: RunFindings) -> bool:
         """Log in with retries, and return whether that succeeded. A failure is added to the verdict."""
         for _ in range(20):
             response = await self._request(
@@ -207,7 +207,7 @@ class Auditor(HttpWorker):
         return str(response.status)
 
 
-def check_client_history(operations: Sequence[Operation], verdict: Verdict) -> None:
+def check_client_history(operations: Sequence[Operation], verdict: RunFindings) -> None:
     """Check a client history for linearizability and session guarantees. No cluster is needed."""
     report = check_history(operations)
     if any(part.outcome == "violation" for part in report.verdicts):
@@ -239,7 +239,7 @@ def _races(operations: Sequence[Operation]) -> int:
     return len(contested)
 
 
-def check_processes(cluster: ProcessCluster, verdict: Verdict) -> None:
+def check_processes(cluster: ProcessCluster, verdict: RunFindings) -> None:
     """Check that every node is running and has logged no traceback."""
     try:
         cluster.assert_no_traceback()
@@ -251,7 +251,7 @@ def check_processes(cluster: ProcessCluster, verdict: Verdict) -> None:
 
 
 async def check_leaks(
-    cluster: ProcessCluster, before: dict[str, ResourceUsage], verdict: Verdict
+    cluster: ProcessCluster, before: dict[str, ResourceUsage], verdict: RunFindings
 ) -> dict[str, list[int]]:
     """Check the running nodes for descriptor and memory leaks.
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 
 from scripts.tools.chaos import checker
 from scripts.tools.chaos.clients import LibraryWorker
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import Call, History, Workload
 from scripts.tools.cluster.cluster import ProcessCluster
 
@@ -55,10 +55,10 @@ class LibraryLoad:
 
         await self._cluster.wait_until(reached, PROGRESS_SECONDS, "nobody can book any more")
 
-    async def check(self) -> Verdict:
+    async def check(self) -> RunFindings:
         """Once the load has ended, check its history and every node's final bookings for linearizability."""
         history = self._workload.history
-        verdict = Verdict(behaviour=list(history.violations))
+        verdict = RunFindings(behaviour=list(history.violations))
         await self._cluster.wait_until_equal()
         await checker.final_reads(self._cluster, self._workload, self._cluster.session, verdict)
         checker.check_client_history(history.operations, verdict)

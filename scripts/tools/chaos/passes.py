@@ -13,7 +13,7 @@ from typing import Any
 
 import aiohttp
 
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import FIRST_DAY, SPACE_RULES
 from scripts.tools.cluster.arena import new_key
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
@@ -132,7 +132,7 @@ class PassLoad:
                     live.append(response.body["id"])
                     self.bookings += 1
 
-    async def check(self, verdict: Verdict) -> None:
+    async def check(self, verdict: RunFindings) -> None:
         """Check the final pass balance. Call this after the members have converged."""
         if not self._least:
             verdict.not_judged.append("passes")

@@ -9,7 +9,7 @@ from typing import Any
 from scripts.tools.chaos import timeline_chart
 from scripts.tools.chaos.faults import FAULTS
 from scripts.tools.chaos.service import describe_downtime, percent
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 lazy from scripts.tools.chaos.runner import Outcome
 
 STYLE = """
@@ -46,7 +46,7 @@ def write_report(folder: Path, outcome: Outcome, line: str) -> None:
     write_page(folder, outcome.verdict, line, summary=_tiles(outcome), details=details)
 
 
-def write_page(folder: Path, verdict: Verdict, line: str, *, summary: str, details: str) -> None:
+def write_page(folder: Path, verdict: RunFindings, line: str, *, summary: str, details: str) -> None:
     """Write `report.html`, with the folder's `timeline.png` between the HTML of `summary` and `details`."""
     image = base64.b64encode((folder / "timeline.png").read_bytes()).decode()
     failures = "".join(f"<pre>{html.escape(text)}</pre>" for text in verdict.failures)

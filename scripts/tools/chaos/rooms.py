@@ -13,7 +13,7 @@ from deskraft import AsyncClient
 from deskraft.client.errors import DeskraftError
 from deskraft.client.models import Booking, Invitee
 from deskraft.statemachine.versions import SINCE
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import FIRST_DAY, ROOM_SPACE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from scripts.tools.cluster.raw import PASSWORD
@@ -68,7 +68,7 @@ async def race(
 
 
 @contextlib.asynccontextmanager
-async def meeting(cluster: ProcessCluster, seconds: float, verdict: Verdict) -> AsyncIterator[None]:
+async def meeting(cluster: ProcessCluster, seconds: float, verdict: RunFindings) -> AsyncIterator[None]:
     """Run room races during the `async with` block, which lasts about `seconds`, then check their results."""
     await cluster.wait_for_version(SINCE["BookRoom"])
     async with AsyncClient(cluster.urls) as admin:

@@ -50,7 +50,7 @@ from scripts.tools.chaos.report import write_report
 from scripts.tools.chaos.requirements import command as requirements
 from scripts.tools.chaos.rooms import meeting
 from scripts.tools.chaos.timeline import RoleSample, Timeline, freeze_history, in_background, poll_roles
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import SPACE_RULES, Call, History, Worker, Workload
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
 from scripts.tools.measuring import measuring
@@ -104,7 +104,7 @@ class Outcome:
     plan: Plan
     timeline: Timeline
     history: History
-    verdict: Verdict
+    verdict: RunFindings
     figures: dict[str, Any]
 
     @property
@@ -200,7 +200,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     omitted = _omitted(plan)
     plan = replace(plan, faults=tuple(name for name in plan.faults if name not in omitted))
     assert plan.faults, f"none of these faults can be injected: {omitted}"
-    verdict = Verdict()
+    verdict = RunFindings()
     workload = Workload(History(), plan.seed, plan.people / plan.operations_per_second)
     workload.settle_seconds = plan.settle_seconds or math.inf
     rng = random.Random(f"storm {plan.seed}")
@@ -514,7 +514,7 @@ def _print_results(outcome: Outcome) -> None:
 
 
 def _recheck(path: Path) -> int:
-    verdict = Verdict()
+    verdict = RunFindings()
     checker.check_client_history(records.read(path), verdict)
     for failure in verdict.failures[:5]:
         print(failure)

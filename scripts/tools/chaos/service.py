@@ -17,7 +17,7 @@ from itertools import pairwise
 from typing import Any
 
 from scripts.tools.chaos.faults.nemesis import ABUSES, CatchUp, InjectedFault
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import ATTEMPT_SECONDS, Call
 
 LEADER_GONE = ("kill", "kill-leader", "kill-majority", "kill-all")
@@ -218,7 +218,7 @@ def _most_nodes_out(outages: Sequence[InjectedFault]) -> int:
     return most
 
 
-def check_availability(healthy: CallStats, under_abuse: dict[str, CallStats], verdict: Verdict) -> None:
+def check_availability(healthy: CallStats, under_abuse: dict[str, CallStats], verdict: RunFindings) -> None:
     """Check the share of answered requests over the whole run and under each kind of abuse."""
     if not healthy.asked:
         verdict.errors.append("no request went to a healthy node that had a majority")

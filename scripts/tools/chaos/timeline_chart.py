@@ -28,7 +28,7 @@ from scripts.tools.chaos.faults import InjectedFault
 from scripts.tools.chaos.faults.nemesis import ABUSES
 from scripts.tools.chaos.requirements.table import HEADS, P99_MS, PASSED, Row
 from scripts.tools.chaos.timeline import RoleSample, Timeline
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 lazy from scripts.tools.chaos.runner import Outcome
 
 INK, QUIET, LINE, GOOD, BAD = "#1d2733", "#6b7785", "#dfe4ea", "#2f7d4f", "#c0392b"
@@ -71,7 +71,7 @@ def draw(path: Path, outcome: Outcome) -> None:
 
 
 def draw_requirements(
-    path: Path, timeline: Timeline, verdict: Verdict, subtitle: str, rows: Sequence[Row]
+    path: Path, timeline: Timeline, verdict: RunFindings, subtitle: str, rows: Sequence[Row]
 ) -> None:
     """Write the chart of a `--requirements` run, with its table in the bottom row, to `path` as a PNG."""
     with _chart(path, timeline, verdict, subtitle) as (figure, grid):
@@ -87,7 +87,7 @@ def draw_requirements(
 
 
 @contextmanager
-def _chart(path: Path, timeline: Timeline, verdict: Verdict, subtitle: str) -> Iterator[tuple[Any, Any]]:
+def _chart(path: Path, timeline: Timeline, verdict: RunFindings, subtitle: str) -> Iterator[tuple[Any, Any]]:
     """Draw the title and the three upper panels, yield the figure and its grid for the bottom row, and save the chart."""
     lanes = len(timeline.nodes)
     with mpl.rc_context(STYLE):

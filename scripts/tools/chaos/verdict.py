@@ -5,7 +5,7 @@ from typing import Any
 
 
 @dataclass
-class Verdict:
+class RunFindings:
     """The violations of a run, what it could not judge, and counts of what it checked."""
 
     safety: list[str] = field(default_factory=list)  # Data was lost, doubled or answered wrongly.

@@ -36,7 +36,7 @@ MAX_SHRINKING_RUNS = 60
 
 
 @dataclass(frozen=True)
-class Verdict:
+class PartResult:
     """The result of checking one part of a history, that is, one seat or one user."""
 
     part: str
@@ -271,7 +271,7 @@ def _schedule(operations: Sequence[Operation]) -> list[_Return]:
 
 def check[State: Hashable](
     part: str, model: Model[State], operations: Sequence[Operation], max_steps: int = MAX_STEPS
-) -> Verdict:
+) -> PartResult:
     """Check one part of a history: first with a small step budget that suits a correct system, then on projections, then with
     the full budget.
     """
@@ -281,7 +281,7 @@ def check[State: Hashable](
         search = Search(model, operations, limit)
         try:
             if search.run():
-                return Verdict(part, "linearizable", spent + search.steps, len(operations))
+                return PartResult(part, "linearizable", spent + search.steps, len(operations))
         except _UndecidedError:
             spent += search.steps
         else:
@@ -295,7 +295,7 @@ def check[State: Hashable](
                 smallest = _smallest(model, offending, failed)
                 return _violation(part, model, operations, smallest, spent + failed.steps)
     explanation = f"{part}: undecided after {spent} steps; {search.deepest.depth} returns could be explained"
-    return Verdict(part, "undecided", spent, len(operations), explanation)
+    return PartResult(part, "undecided", spent, len(operations), explanation)
 
 
 def _violation[State: Hashable](
@@ -304,10 +304,10 @@ def _violation[State: Hashable](
     operations: Sequence[Operation],
     found: tuple[list[Operation], Search[State]],
     steps: int,
-) -> Verdict:
+) -> PartResult:
     offending, search = found
     explanation = _explanation(part, model, offending, search)
-    return Verdict(part, "violation", steps, len(operations), explanation, tuple(offending))
+    return PartResult(part, "violation", steps, len(operations), explanation, tuple(offending))
 
 
 def _prefix[State: Hashable](search: Search[State], operations: Sequence[Operation]) -> list[Operation]:
@@ -399,7 +399,7 @@ def _explanation[State: Hashable](
 class Report:
     """The verdicts for all parts of a history."""
 
-    verdicts: tuple[Verdict, ...]
+    verdicts: tuple[PartResult, ...]
     cpu_seconds: float
 
     @property

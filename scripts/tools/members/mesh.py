@@ -11,7 +11,7 @@ from contextlib import suppress
 import msgspec
 
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.raft.membership import Introduction, Verdict
+from deskraft.node.raft.membership import AdmissionDecision, Introduction
 from deskraft.node.transport import handshake
 from deskraft.node.transport.certificates import Certificate
 from deskraft.node.transport.handshake import Hello, HelloReply
@@ -20,8 +20,8 @@ from scripts.tools.ports import free_port
 
 LINES = ["one " + "0" * 40, "two " + "1" * 40, "three " + "2" * 40]
 BOUND_SECONDS = 4.0
-WELCOME = Verdict("", final=False, index=7)
-STRANGER = Verdict("not-a-member", final=True, index=7)
+WELCOME = AdmissionDecision("", final=False, index=7)
+STRANGER = AdmissionDecision("not-a-member", final=True, index=7)
 
 
 async def until(condition: Callable[[], object], seconds: float = BOUND_SECONDS) -> None:
@@ -50,8 +50,10 @@ class End:
         self.downs = 0
         self.silent: list[str] = []
         self.accepted: list[Introduction] = []
-        self.greeted: list[tuple[str, Verdict]] = []
-        self.refuses: dict[str, Verdict] = {}  # Rejections to return, by peer incarnation or member id.
+        self.greeted: list[tuple[str, AdmissionDecision]] = []
+        self.refuses: dict[
+            str, AdmissionDecision
+        ] = {}  # Rejections to return, by peer incarnation or member id.
         self.incarnation = "disk of " + node_id
         self.introduced = 0
         self.raft = "{}:{}".format(*addresses[node_id])
@@ -214,7 +216,7 @@ class Net:
         cluster: str = "desks",
         through: dict[str, Proxy] | None = None,
         addresses: dict[str, tuple[str, int]] | None = None,
-        refuses: dict[str, Verdict] | None = None,
+        refuses: dict[str, AdmissionDecision] | None = None,
         raft: str | None = None,
         certificate: Certificate | None = None,
     ) -> End:
@@ -272,7 +274,7 @@ def hello_bytes(
     return len(raw).to_bytes(2, "little") + raw + mac
 
 
-def response_bytes(secret: Keyring, hello: bytes, verdict: Verdict) -> bytes:
+def response_bytes(secret: Keyring, hello: bytes, verdict: AdmissionDecision) -> bytes:
     """Return the listener's signed reply to a handshake hello."""
     raw = msgspec.msgpack.encode(HelloReply(secrets.token_bytes(32), verdict))
     return (

@@ -11,7 +11,7 @@ from deskraft.node.raft import membership_changes as changes_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.bootstrap import BootstrapCheck
 from deskraft.node.raft.core import Core
-from deskraft.node.raft.membership import Change, Configuration, Introduction, Verdict
+from deskraft.node.raft.membership import AdmissionDecision, Change, Configuration, Introduction
 from deskraft.node.raft.membership_changes import MembershipChanges
 from scripts.tools.members.harness import Table, register
 from scripts.tools.planted_defects.directed import demand
@@ -164,8 +164,8 @@ def _nobody(_bootstrap_command: BootstrapCheck) -> list[str]:
     return []
 
 
-def _welcome(_core: Core, _introduction: Introduction) -> Verdict:
-    return Verdict("", final=False, index=0)
+def _welcome(_core: Core, _introduction: Introduction) -> AdmissionDecision:
+    return AdmissionDecision("", final=False, index=0)
 
 
 def _by_name(configuration: Configuration, member_id: str, _incarnation: str | None) -> bool:

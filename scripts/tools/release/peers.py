@@ -10,12 +10,12 @@ from msgspec import Struct
 
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.membership import Introduction, Verdict
+from deskraft.node.raft.membership import AdmissionDecision, Introduction
 from deskraft.node.transport.handshake import Dialler, Listener, Party
 from scripts.tools.members.harness import Table, register
 
 SECRET = Keyring(["what the members of a recorded conversation share"])
-WELCOME = Verdict("", final=False, index=0)
+WELCOME = AdmissionDecision("", final=False, index=0)
 FOLLOWER = "n2"
 
 

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from deskraft.node.raft import membership_changes
 from deskraft.node.raft.membership import Change
 from scripts.tools.scenarios import words
-from scripts.tools.scenarios.scenario import EXPECTATIONS, STEPS, Play, ScenarioError, Verdict
+from scripts.tools.scenarios.scenario import EXPECTATIONS, STEPS, Observation, Play, ScenarioError
 
 _step, _expectation = STEPS.sentence, EXPECTATIONS.sentence
 
@@ -52,61 +52,61 @@ def _ended(play: Play, operation: str) -> str:
 
 
 @_expectation("{operation} is done")
-def change_done(play: Play, operation: str) -> Verdict:
+def change_done(play: Play, operation: str) -> Observation:
     actual = _ended(play, operation)
-    return Verdict(actual == "is done", f"{operation} {actual}")
+    return Observation(actual == "is done", f"{operation} {actual}")
 
 
 @_expectation("{operation} is refused {code:word}")
-def change_refused(play: Play, operation: str, code: str) -> Verdict:
+def change_refused(play: Play, operation: str, code: str) -> Observation:
     actual = _ended(play, operation)
-    return Verdict(actual == f"is refused {code}", f"{operation} {actual}")
+    return Observation(actual == f"is refused {code}", f"{operation} {actual}")
 
 
 @_expectation("{operation} waits")
-def change_waits(play: Play, operation: str) -> Verdict:
+def change_waits(play: Play, operation: str) -> Observation:
     actual = _ended(play, operation)
-    return Verdict(actual == "waits", f"{operation} {actual}")
+    return Observation(actual == "waits", f"{operation} {actual}")
 
 
 @_expectation("the configuration on {members} is {text}")
-def configuration_is(play: Play, members: Sequence[str], text: str) -> Verdict:
+def configuration_is(play: Play, members: Sequence[str], text: str) -> Observation:
     """Check the latest configuration in each member's log, whether or not it is committed."""
     actual = {
         node_id: words.members(play.world.core(node_id).journal.membership.configuration)
         for node_id in members
     }
-    return Verdict(
+    return Observation(
         set(actual.values()) == {text}, "; ".join(f"{node_id}: {held}" for node_id, held in actual.items())
     )
 
 
 @_expectation("the applied configuration on {members} is {text}")
-def applied_is(play: Play, members: Sequence[str], text: str) -> Verdict:
+def applied_is(play: Play, members: Sequence[str], text: str) -> Observation:
     """Check the latest configuration that each member has applied."""
     actual = {
         node_id: words.members(play.world.core(node_id).applied_membership.configuration)
         for node_id in members
     }
-    return Verdict(
+    return Observation(
         set(actual.values()) == {text}, "; ".join(f"{node_id}: {held}" for node_id, held in actual.items())
     )
 
 
 @_expectation("{member} is a learner")
-def is_learner(play: Play, member: str) -> Verdict:
+def is_learner(play: Play, member: str) -> Observation:
     role = play.world.core(member).role
-    return Verdict(role == "learner", f"{member} is a {role}")
+    return Observation(role == "learner", f"{member} is a {role}")
 
 
 @_expectation("{members} is/are founded")
-def bootstrapped(play: Play, members: Sequence[str]) -> Verdict:
+def bootstrapped(play: Play, members: Sequence[str]) -> Observation:
     """Check that each member has applied the bootstrap configuration, which assigns the cluster id."""
     named = {
         node_id: play.world.core(node_id).applied_membership.configuration.has_cluster_id
         for node_id in members
     }
-    return Verdict(
+    return Observation(
         all(named.values()),
         ", ".join(f"{node_id}: {'yes' if one else 'no'}" for node_id, one in named.items()),
     )

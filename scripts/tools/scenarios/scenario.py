@@ -34,7 +34,7 @@ class ScenarioError(AssertionError):
     """Raised when a scenario step cannot be executed or an expectation does not hold."""
 
 
-class Verdict(NamedTuple):
+class Observation(NamedTuple):
     """The result of checking an expectation: whether it holds, and a description of the actual state."""
 
     holds: bool
@@ -151,9 +151,9 @@ class Play:
         self.copies: list[Packet] = []
         self.submitted = 0
 
-    def expect(self, text: str) -> Verdict:
-        verdict: Verdict = EXPECTATIONS.execute(self, text)
-        return verdict
+    def expect(self, text: str) -> Observation:
+        observation: Observation = EXPECTATIONS.execute(self, text)
+        return observation
 
     def report(self) -> str:
         """Return a failure report with the members' states, the undelivered messages and the latest trace events."""
@@ -240,12 +240,12 @@ class Scenario:
         return [line]
 
     def _expectation(self, play: Play, place: str, text: str, update: bool) -> str:
-        verdict = play.expect(text)
-        if verdict.holds:
+        observation = play.expect(text)
+        if observation.holds:
             return f"expect {text}"
         if update and re.match(r"n\d+ log ", text):
-            return f"expect {verdict.actual}"
-        raise ScenarioError(f"{place}\n{_beside([text], [verdict.actual])}\n{play.report()}")
+            return f"expect {observation.actual}"
+        raise ScenarioError(f"{place}\n{_beside([text], [observation.actual])}\n{play.report()}")
 
     def _table(self, play: Play, place: str, table: list[str], update: bool) -> list[str]:
         wanted = [[cell.strip() for cell in row.split("|")] for row in table]

@@ -9,7 +9,7 @@ from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.store.tables import Tables
 
-Verdict = Literal[
+Prediction = Literal[
     "logs-in",
     "gets-account",
     "waits",
@@ -24,7 +24,7 @@ Verdict = Literal[
 class Preview(NamedTuple):
     """The predicted result of a single sign-on. `user` is the linked account; `is_admin` and `groups` apply after a successful log-in."""
 
-    verdict: Verdict
+    verdict: Prediction
     user: User | None
     is_admin: bool
     groups: tuple[str, ...]
@@ -40,10 +40,10 @@ def preview(tables: Tables, provider: Provider, claims: Claims) -> Preview:
     )
     is_admin = rules.is_admin_after(tables, user, provider, claims)
     groups = rules.groups_after(tables, user.id if user else "", provider, claims)
-    return Preview(_verdict(tables, provider, claims, user), user, is_admin, groups)
+    return Preview(_predict(tables, provider, claims, user), user, is_admin, groups)
 
 
-def _verdict(tables: Tables, provider: Provider, claims: Claims, user: User | None) -> Verdict:
+def _predict(tables: Tables, provider: Provider, claims: Claims, user: User | None) -> Prediction:
     if user is None and rules.is_full(tables):
         return "too-many-users"
     if user is not None and users.is_blocked(tables, user.id):

@@ -42,9 +42,9 @@ import { bestDesk, hasFeaturesOf } from "./best_desk.js";
  *   | { kind: "own-desk", own: OwnSeat, isSecond: boolean }} Note
  *
  * @typedef {{ booking: Booking, place: Place }} Move
- * @typedef {{ notes: Note[], isRefused: boolean, move?: Move }} Verdict
- * @typedef {Verdict & { mode: "choice", cells: Cells, place: Place }} DeskOffer
- * @typedef {Verdict & { mode: "full", hours: Hours, otherHours: Hours[], isFolded?: boolean, waits?: Booking[] }} FullOffer
+ * @typedef {{ notes: Note[], isRefused: boolean, move?: Move }} Assessment
+ * @typedef {Assessment & { mode: "choice", cells: Cells, place: Place }} DeskOffer
+ * @typedef {Assessment & { mode: "full", hours: Hours, otherHours: Hours[], isFolded?: boolean, waits?: Booking[] }} FullOffer
  * @typedef {{ mode: "own", own: OwnSeat, notes: Note[], isOpened?: boolean }} OwnOffer
  */
 
@@ -85,13 +85,13 @@ export function offerFor(situation) {
   const notes = [...timeNotes(situation), ...deskNotes(situation, row), ...limitNotes(situation, refusal)];
   for (const own of ownDesks) notes.push({ kind: "own-desk", own, isSecond: row !== undefined && !refusal });
   const move = moveOf(situation, ownDesks, row, keepsDesk);
-  const verdict = { notes, isRefused: Boolean(refusal), move };
-  if (row === undefined) return { mode: "full", hours, otherHours: otherHours(situation), ...verdict };
+  const assessment = { notes, isRefused: Boolean(refusal), move };
+  if (row === undefined) return { mode: "full", hours, otherHours: otherHours(situation), ...assessment };
   return {
     mode: "choice",
     cells: { row, ...hours },
     place: day.place(row, hours.first, hours.last),
-    ...verdict,
+    ...assessment,
   };
 }
 

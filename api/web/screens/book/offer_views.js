@@ -19,7 +19,7 @@ import { passNeededText, termsText } from "./terms.js";
 
 /**
  * @import { Context, View } from "./bar_parts.js"
- * @import { DeskOffer, FullOffer, Hours, Place, Verdict } from "./offer.js"
+ * @import { DeskOffer, FullOffer, Hours, Place, Assessment } from "./offer.js"
  * @import { OpenRequest } from "./state.js"
  */
 
@@ -84,7 +84,7 @@ export function deskView(offer, context) {
 
 /**
  * Build the lines of the offer's notes, and of the pass that a visitor needs.
- * @type {(offer: Verdict, place: Place, context: Context) => HTMLElement[]}
+ * @type {(offer: Assessment, place: Place, context: Context) => HTMLElement[]}
  */
 const warnings = ({ notes }, place, context) =>
   [...noteTexts(notes, context), passNeededText(place)].filter(Boolean).map((text) => noteLine(text, "warn"));

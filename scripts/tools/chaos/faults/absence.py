@@ -14,7 +14,7 @@ import msgspec
 
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.raft.membership import Introduction, Verdict
+from deskraft.node.raft.membership import AdmissionDecision, Introduction
 from deskraft.node.raft.messages import Forward, encode
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.node.storage.data_directory import DiskIdentity
@@ -82,7 +82,7 @@ async def write_backlog(
         listen=("127.0.0.1", 0),
         secret=secret,
         introduce=lambda: introduction,
-        check=lambda _: Verdict("not-a-member", final=False, index=0),
+        check=lambda _: AdmissionDecision("not-a-member", final=False, index=0),
         on_frame=lambda _peer, _payload: None,
         on_up=linked.add,
         on_down=linked.discard,

@@ -17,7 +17,7 @@ from scripts.tools.chaos.consumers import Receiver
 from scripts.tools.chaos.faults.testbed import FaultSetupError, Testbed
 from scripts.tools.chaos.narration import say
 from scripts.tools.chaos.proxy_network import Network
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 
 READY_SECONDS = 60.0
@@ -75,7 +75,7 @@ class Nemesis:
     testbed: Testbed = field(default_factory=Testbed)
     # (member id, pid) of the unexpected exits that have already been reported.
     ended: set[tuple[str, int]] = field(default_factory=set)
-    verdict: Verdict = field(default_factory=Verdict)  # Faults add the violations that they observe.
+    verdict: RunFindings = field(default_factory=RunFindings)  # Faults add the violations that they observe.
     # Successful requests of the heavy faults and the floods of reads, counted by method and path.
     heavy_requests: Counter[str] = field(default_factory=Counter)
     heavy_cancellations: int = 0  # Number of bookings that the heavy faults' requests cancelled.

@@ -19,7 +19,7 @@ from scripts.tools.chaos.requirements import plain_fsync, table
 from scripts.tools.chaos.requirements.load import SPACE_RULES, Load
 from scripts.tools.chaos.service import p99_ms
 from scripts.tools.chaos.timeline import RoleSample, Timeline, freeze_history, in_background, poll_roles
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import History, Workload
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster
 from scripts.tools.machine_speed import python_work_ms
@@ -53,7 +53,7 @@ class Outcome:
 
     timeline: Timeline
     history: History
-    verdict: Verdict
+    verdict: RunFindings
     rows: list[table.Row]
     generator_lag_p99_ms: float
     generator_lag_max_ms: float
@@ -166,7 +166,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     """Carry out the plan in `folder` and judge it. Raises DeskraftError, TimeoutError or RuntimeError if the set-up fails."""
     history = History()
     workload = Workload(history, plan.seed, pause_seconds=0.0)
-    verdict = Verdict()
+    verdict = RunFindings()
     injected: list[InjectedFault] = []
     role_samples: list[RoleSample] = []
     work_ms = python_work_ms()

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from scripts.tools.chaos.faults.nemesis import InjectedFault
 from scripts.tools.chaos.service import HEALED_SECONDS, CallStats, p99_ms, percent
-from scripts.tools.chaos.verdict import Verdict
+from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import Call
 from scripts.tools.checkers.history import Answer, Book, Operation, settled
 from scripts.tools.checkers.models import TAKEN
@@ -33,7 +33,9 @@ class Row(NamedTuple):
     result: str
 
 
-def consistent(operations: Sequence[Operation], races: Sequence[tuple[str, int]], verdict: Verdict) -> Row:
+def consistent(
+    operations: Sequence[Operation], races: Sequence[tuple[str, int]], verdict: RunFindings
+) -> Row:
     """Check that each race, given as its seat and first cell, had one winner.
 
     `verdict` must already hold the results of checking the history and the nodes' data.
@@ -62,7 +64,7 @@ def consistent(operations: Sequence[Operation], races: Sequence[tuple[str, int]]
     return Row("Consistent", "nothing lost or doubled; one winner in each race", measured, result)
 
 
-def available(calls: Sequence[Call], verdict: Verdict) -> Row:
+def available(calls: Sequence[Call], verdict: RunFindings) -> Row:
     """Check the share of all calls that were answered, during faults too."""
     served = CallStats()
     for call in calls:
@@ -76,7 +78,7 @@ def available(calls: Sequence[Call], verdict: Verdict) -> Row:
     return Row("Available", "99.9 % answered; a 429 is no answer", measured, result)
 
 
-def fast(calls: Sequence[Call], faults: Sequence[InjectedFault], verdict: Verdict) -> Row:
+def fast(calls: Sequence[Call], faults: Sequence[InjectedFault], verdict: RunFindings) -> Row:
     """Check the p99 of all calls outside the hangs, around each kill, and from each kill until the node is back."""
     hangs = [fault for fault in faults if fault.kind == HANG]
     outside_hangs = [call.seconds for call in calls if not any(_meets(call, hang) for hang in hangs)]
@@ -103,7 +105,7 @@ def fast(calls: Sequence[Call], faults: Sequence[InjectedFault], verdict: Verdic
     return Row("Fast", f"p99 within {P99_MS} ms, also around each kill", measured, result)
 
 
-def hung_node(calls: Sequence[Call], faults: Sequence[InjectedFault], verdict: Verdict) -> Row:
+def hung_node(calls: Sequence[Call], faults: Sequence[InjectedFault], verdict: RunFindings) -> Row:
     """Check the longest call while the leader hung, and while a follower did."""
     longest: dict[str, float] = {}
     for role, is_leader in (("leader", True), ("follower", False)):
