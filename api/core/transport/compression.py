@@ -10,7 +10,7 @@ from deskraft.api.core.transport.responses import ContentResponse
 MIN_BYTES = 1_400  # Smaller responses are not compressed, because they already fit into one packet.
 
 
-def takes_gzip(request: web.Request) -> bool:
+def accepts_gzip(request: web.Request) -> bool:
     """Return whether `Accept-Encoding` lists gzip with a non-zero weight (RFC 9110, 12.5.3)."""
     if "Accept-Encoding" not in request.headers:
         return False
@@ -21,19 +21,21 @@ def takes_gzip(request: web.Request) -> bool:
     return False
 
 
-def is_shortened(request: web.Request, answer: web.Response) -> bool:
+def should_compress(request: web.Request, response: web.Response) -> bool:
     """Add the `Vary` header, and return whether the response should be compressed.
 
-    If so, its ETag must be weak, and `shorten` must be called before sending it.
+    If so, its ETag must be weak, and `compress` must be called before sending it.
     """
-    answer.headers.add("Vary", "Accept-Encoding")
+    response.headers.add("Vary", "Accept-Encoding")
     return (
-        isinstance(answer, ContentResponse) and len(answer.content.body) >= MIN_BYTES and takes_gzip(request)
+        isinstance(response, ContentResponse)
+        and len(response.content.body) >= MIN_BYTES
+        and accepts_gzip(request)
     )
 
 
-def shorten(answer: web.Response) -> None:
+def compress(response: web.Response) -> None:
     """Compress the response."""
-    if isinstance(answer, ContentResponse):
-        answer.body = answer.content.short
-        answer.headers["Content-Encoding"] = "gzip"
+    if isinstance(response, ContentResponse):
+        response.body = response.content.gzipped
+        response.headers["Content-Encoding"] = "gzip"

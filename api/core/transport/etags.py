@@ -18,24 +18,30 @@ _CODING_AT_END = re.compile(f'{CODING_SUFFIX}"$')
 _OF_THE_BODY = frozenset({"Content-Type", "Content-Length", "Content-Disposition", "Content-Encoding"})
 
 
-def tagged(request: web.Request, answer: web.Response, *, shared: bool, weak: bool = False) -> web.Response:
+def with_etag(
+    request: web.Request, response: web.Response, *, shared: bool, weak: bool = False
+) -> web.Response:
     """Return the response with an ETag, or 304 if `If-None-Match` matches.
 
     `shared`: the response is public, so a browser may store and revalidate it; other responses are not stored.
     `weak`: the response will be compressed, so its ETag is weak.
     """
-    if answer.status != 200 or not isinstance(answer, ContentResponse) or not isinstance(answer.body, bytes):
-        return answer
-    headers = answer.headers
-    tag = headers.get("ETag") or f'"{answer.content.tag}"'
+    if (
+        response.status != 200
+        or not isinstance(response, ContentResponse)
+        or not isinstance(response.body, bytes)
+    ):
+        return response
+    headers = response.headers
+    tag = headers.get("ETag") or f'"{response.content.tag}"'
     headers["ETag"] = f"W/{tag}" if weak else tag
     if shared and headers.get("Cache-Control") == "no-store":
         headers["Cache-Control"] = "private, no-cache"
         headers.add("Vary", "Authorization")
-    if "If-None-Match" not in request.headers or not _has(
+    if "If-None-Match" not in request.headers or not _matches(
         ",".join(request.headers.getall("If-None-Match")), tag
     ):
-        return answer
+        return response
     not_modified = empty_response(0, status=304)
     not_modified.headers.update((name, value) for name, value in headers.items() if name not in _OF_THE_BODY)
     return not_modified
@@ -46,6 +52,6 @@ def original_etag(tag: str) -> str:
     return _CODING_AT_END.sub('"', tag.strip().removeprefix("W/"))
 
 
-def _has(header: str, tag: str) -> bool:
+def _matches(header: str, tag: str) -> bool:
     """Return whether the `If-None-Match` header matches the ETag, by the weak comparison that RFC 9110 requires."""
     return header.strip() == "*" or tag in map(original_etag, header.split(","))

@@ -16,7 +16,7 @@ from deskraft.api.auth.tokens import Identity
 from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.endpoint import LIMIT, Parameter, checked_parameter
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.transport.compression import takes_gzip
+from deskraft.api.core.transport.compression import accepts_gzip
 from deskraft.api.core.transport.responses import INDEX_HEADER, content_response, raw_json_response
 from deskraft.api.core.views.hidden_zones import HiddenZones, spaces_with_hidden_zones
 from deskraft.api.delivery.events.encoder import EventFilter
@@ -176,7 +176,7 @@ def _stream(
     response = web.Response(body=b"", headers=_HEADERS.copy())
     response.headers[INDEX_HEADER] = str(context.index)
     # Administrators and staff see other people's events in full, and those are never compressed.
-    if compressed := takes_gzip(request) and not (view.administrator or view.staff_of):
+    if compressed := accepts_gzip(request) and not (view.administrator or view.staff_of):
         response.headers["Content-Encoding"] = "gzip"
     if request.method == "HEAD":
         return response

@@ -23,7 +23,9 @@ def request_seconds() -> float:
 @pytest.fixture(autouse=True)
 def small_and_uncached(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     monkeypatch.setattr(ResponseCache, "get", lambda *_: None)
-    monkeypatch.setattr(BookingTexts, "_made", lambda _self, _key, *terms: encode(booking_view(*terms)))
+    monkeypatch.setattr(
+        BookingTexts, "_encode_and_cache", lambda _self, _key, *terms: encode(booking_view(*terms))
+    )
     monkeypatch.setattr(reader, "MAX_CACHED_ROWS", 0)
     monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
     monkeypatch.setattr(segments, "BLOCK_ROWS", 2)

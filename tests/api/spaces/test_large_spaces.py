@@ -57,9 +57,9 @@ def test_joined_response_parts_decompress_as_one_gzip_stream() -> None:
     bodies = [b"", b"a", b"free," * 5_000, rng.randbytes(70_000), b"free," * 5_000]
     joined = JoinedContent([Content(body) for body in bodies])
     unpacker = zlib.decompressobj(16 + zlib.MAX_WBITS)
-    assert unpacker.decompress(joined.short) == joined.body == b"".join(bodies)
+    assert unpacker.decompress(joined.gzipped) == joined.body == b"".join(bodies)
     assert unpacker.eof and not unpacker.unused_data
-    assert gzip.decompress(JoinedContent([]).short) == b""
+    assert gzip.decompress(JoinedContent([]).gzipped) == b""
     assert joined.tag != JoinedContent([Content(body) for body in bodies[::-1]]).tag
 
 
