@@ -21,7 +21,7 @@ from deskraft.statemachine.booking.policies import (
     policy_for,
     range_of,
     release_ms,
-    whose_zones,
+    user_for_zone_access,
 )
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
@@ -79,7 +79,7 @@ def check_booking_policy(
     policy = policy_for(tables, user_id, want.space_id) or NO_POLICY
     start_cell, end_cell = range_of(want)
     old_booking = leaving if leaving is not None and leaving.space_id == want.space_id else None
-    zone_user_id = whose_zones(tables, actor_id, user_id, want.space_id)
+    zone_user_id = user_for_zone_access(tables, actor_id, user_id, want.space_id)
     closed = closed_zones(tables, zone_user_id, want.space_id) if want.seat_id and not any_seat else {}
     zone = reserving(tables, closed, want.space_id, want.seat_id, start_cell)
     if zone is not None and (

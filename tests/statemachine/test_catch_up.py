@@ -24,7 +24,7 @@ from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.inventory.model import DeleteSpace
-from deskraft.statemachine.spaces.spaces import fates, pending
+from deskraft.statemachine.spaces.spaces import effects_on_bookings, pending
 from deskraft.statemachine.spaces.spaces.model import (
     Policy,
     PutSeat,
@@ -405,15 +405,15 @@ def test_checking_booking_uses_work_budget_per_pending_space_change_and_seat(sea
     for _ in range(8):
         scene.pend(closing=(), seat_ids=("A9",) * seats, shrunk=("A9",) * rooms)
     assert not pending.cancel_if_due(scene.state, scene.context(), scene.state.bookings.by_id["A0-1"])
-    assert scene.last.work == 1 + 8 * (fates.JUDGING_WORK + (seats + rooms) // 64)
+    assert scene.last.work == 1 + 8 * (effects_on_bookings.JUDGING_WORK + (seats + rooms) // 64)
 
 
 def test_checking_booking_against_new_opening_hours_uses_four_times_the_work_budget(monkeypatch):
-    monkeypatch.setattr(fates, "closed_around", lambda *_: ALWAYS)
+    monkeypatch.setattr(effects_on_bookings, "closed_around", lambda *_: ALWAYS)
     scene = Scene(days=(1,))
     scene.pend(then="keep", seat_id="A0", closing=(), timetables=("before", "after"))
     assert scene.owed_a_notice() == ["A0-1"]
-    assert scene.last.work == 4 * fates.JUDGING_WORK + EVENT_WORK
+    assert scene.last.work == 4 * effects_on_bookings.JUDGING_WORK + EVENT_WORK
 
 
 def test_on_demand_and_background_cancellation_use_equal_work_budget():
@@ -421,4 +421,4 @@ def test_on_demand_and_background_cancellation_use_equal_work_budget():
     early.pend(seat_id="A0")
     assert pending.cancel_if_due(early.state, early.context(), early.state.bookings.by_id["A0-1"])
     walked.walk(walked.pend(seat_id="A0"))
-    assert early.last.work - fates.JUDGING_WORK == walked.last.work - 1
+    assert early.last.work - effects_on_bookings.JUDGING_WORK == walked.last.work - 1

@@ -20,7 +20,7 @@ from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.statemachine.booking.decision import Violation
 from deskraft.statemachine.booking.hidden_seats import hiding_zone
-from deskraft.statemachine.booking.policies import closed_zones, whose_zones
+from deskraft.statemachine.booking.policies import closed_zones, user_for_zone_access
 from deskraft.statemachine.limits import MAX_ROOM_CAPACITY
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
@@ -97,7 +97,7 @@ async def search(context: RequestContext, _: None) -> web.Response:
         if not criteria.has(state, space.id, room.seat_id):
             continue
         # An administrator's token without the role sees a hidden room, but gets a member's offers.
-        zone_user_id = whose_zones(state, reader_id, purpose.user_id, space.id)
+        zone_user_id = user_for_zone_access(state, reader_id, purpose.user_id, space.id)
         if hiding_zone(state, closed_zones(state, zone_user_id, space.id), space.id, room.seat_id):
             continue
         slots = -(-query.get("minutes", USUAL_MINUTES) // space.slot_minutes)

@@ -131,7 +131,7 @@ def _made(
     is_exempt = actor_id != "" and policies.is_administrator(state, actor_id)
     unpaid, no_pass = [], None
     if payer:
-        zone_user_id = policies.whose_zones(state, actor_id, owner_id, space.id)
+        zone_user_id = policies.user_for_zone_access(state, actor_id, owner_id, space.id)
         shown = [seat.id for seat in seats_shown(state, space, zone_user_id)]
         unpaid = [seat_id for seat_id in shown if payer.check_seat(seat_id)]
         desks_first = sorted(shown, key=lambda seat_id: state.spaces.is_room(space.id, seat_id))

@@ -6,7 +6,7 @@ same decision through `as_known_to`. Timers act only after the date, and read th
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.departures import dates
-from deskraft.statemachine.booking.policies import tends_some_desk
+from deskraft.statemachine.booking.policies import is_staff_anywhere
 from deskraft.statemachine.store.tables import Tables
 
 ADMINISTRATION = ""  # The actor of an import or a hand-over, which may know every date.
@@ -14,7 +14,7 @@ ADMINISTRATION = ""  # The actor of an import or a hand-over, which may know eve
 
 def acts_as_staff_for(tables: Tables, actor_id: str, owner_id: str) -> bool:
     """Return whether the actor is staff or an administrator, and acts on somebody else. A deputy is not."""
-    return actor_id != owner_id and (actor_id == ADMINISTRATION or tends_some_desk(tables, actor_id))
+    return actor_id != owner_id and (actor_id == ADMINISTRATION or is_staff_anywhere(tables, actor_id))
 
 
 def may_know_last_day(tables: Tables, actor_id: str, owner_id: str) -> bool:

@@ -58,7 +58,7 @@ def adjust_passes(
     """Grant or correct passes, as staff of any space. Return the ledger line for a single grant or correction, and counts for an import."""
     actor_id = envelope.scope
     items = command.items
-    if not policies.tends_some_desk(tables, actor_id):
+    if not policies.is_staff_anywhere(tables, actor_id):
         return context.refuse("forbidden")
     if not 0 < len(items) <= MAX_IMPORTED:
         return context.refuse("malformed")
@@ -77,7 +77,7 @@ def adjust_passes(
 @rule(StartPlan, bulk=True, waits_for_closures=True)
 def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, command: StartPlan) -> Outcome:
     """Start a monthly plan or change its amount, as staff of any space. Return the ledger line."""
-    if not policies.tends_some_desk(tables, envelope.scope):
+    if not policies.is_staff_anywhere(tables, envelope.scope):
         return context.refuse("forbidden")
     if not _is_plan_valid(command, context.now_ms):
         return context.refuse("malformed")
@@ -142,7 +142,7 @@ def _start_later(
 @rule(StopPlan, bulk=True, waits_for_closures=True)
 def stop_plan(tables: Tables, context: ApplyContext, envelope: Envelope, command: StopPlan) -> Outcome:
     """End a monthly plan, as staff of any space. Return the ledger line."""
-    if not policies.tends_some_desk(tables, envelope.scope):
+    if not policies.is_staff_anywhere(tables, envelope.scope):
         return context.refuse("forbidden")
     refusal = _check_holder(tables, command.key)
     if refusal is not None:

@@ -21,7 +21,7 @@ from deskraft.statemachine.booking.past.recording import ROW_WORK, terms_with
 from deskraft.statemachine.booking.past.store import pricing_of
 from deskraft.statemachine.booking.repricing import marks
 from deskraft.statemachine.booking.repricing.model import FlatRateReview
-from deskraft.statemachine.booking.repricing.rules import end_excuses
+from deskraft.statemachine.booking.repricing.rules import reprice_after_unblock
 from deskraft.statemachine.budget import allow_upkeep
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import timer_handler
@@ -48,7 +48,7 @@ def start(tables: Tables, context: ApplyContext) -> None:
     for user_id in _unblocked_or_regrouped(tables):
         marks.start_round(tables, user_id)
         if tables.price_marks.excused and not has_left(tables, user_id):
-            end_excuses(tables, user_id)
+            reprice_after_unblock(tables, user_id)
 
 
 def _unblocked_or_regrouped(tables: Tables) -> Iterator[str]:

@@ -68,7 +68,7 @@ def _is_locked_out(tables: Tables, booking: Booking) -> bool:
     )
 
 
-def end_excuses(tables: Tables, user_id: str) -> None:
+def reprice_after_unblock(tables: Tables, user_id: str) -> None:
     """Mark an unblocked user's running bookings again, if they were excused. Their timers are due at once."""
     now_cell = tables.now_ms // CELL_MS
     for booking in policies.bookings_of(tables, user_id, now_cell, now_cell + 1):

@@ -10,7 +10,7 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.dispatch import RULES
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.protocol import Envelope
-from deskraft.statemachine.spaces.spaces import fates, pending
+from deskraft.statemachine.spaces.spaces import effects_on_bookings, pending
 from deskraft.statemachine.spaces.spaces.model import (
     PendingChange,
     Review,
@@ -93,7 +93,7 @@ class Scene(LargeOffice):
     def owed_a_notice(self):
         context = self.context()
         for booking in self.state.bookings.by_id.values():
-            fates.notify_if_due(self.state, context, booking)
+            effects_on_bookings.notify_if_due(self.state, context, booking)
         return self.notified()
 
     def cancelled(self):

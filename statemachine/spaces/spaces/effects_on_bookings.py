@@ -27,13 +27,13 @@ SORTED_PER_WORK = 8
 
 def notify_if_due(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """Emit the notices that pending changes would emit for a booking that is about to move. Their scans skip the moved booking."""
-    for change, fate, touched in fates_of(tables, context, booking):
+    for change, action, touched in pending_changes_for(tables, context, booking):
         # A change that takes away the requested place is the cause of this move.
-        if fate == "keep" or len(places_of(tables, booking)) == 1:
+        if action == "keep" or len(places_of(tables, booking)) == 1:
             context.record(BookingAffected(touched[-1], change.reason, context.now_ms))
 
 
-def fates_of(
+def pending_changes_for(
     tables: Tables, context: ApplyContext, booking: Booking
 ) -> Iterator[tuple[PendingChange, OnAffected, list[Booking]]]:
     """Yield the pending changes that have yet to process the booking, oldest first.
@@ -50,8 +50,8 @@ def fates_of(
         context.work += JUDGING_WORK * (4 if change.timetables else 1) * len(places)
         context.work += (len(change.seat_ids) + len(change.shrunk)) // 64 * len(places)
         touched = touched_places(tables, context, change, booking, change.seat_ids, change.shrunk)
-        if touched and _is_ahead(change, touched[0]) and (fate := fate_of(tables, change, booking)):
-            yield change, fate, touched
+        if touched and _is_ahead(change, touched[0]) and (action := keep_or_cancel(tables, change, booking)):
+            yield change, action, touched
 
 
 def scan_position(place: Booking) -> tuple[str, int]:
@@ -87,7 +87,7 @@ def touched_places(
     return touched
 
 
-def fate_of(tables: Tables, change: PendingChange, booking: Booking) -> OnAffected | None:
+def keep_or_cancel(tables: Tables, change: PendingChange, booking: Booking) -> OnAffected | None:
     """Return whether the change keeps or cancels a booking that it touches, or None for a newer booking."""
     if tables.version >= gates.PENDING_CHANGES_FIRST:
         step = placing_step(tables, booking)
