@@ -142,13 +142,15 @@ class Bookings(BaseClient):
         date: str | None = None,
         clock: str | None = None,
         slots: int | None = None,
+        end_time: str | None = None,
         key: str | None = None,
     ) -> Booking:
         """Move a booking to another seat or time; omitted values are unchanged. If the move is refused, the booking is unchanged.
 
-        A larger `slots` extends the booking, even after it has started.
+        A larger `slots`, or a later `end_time` such as "16:00", extends the booking, even after it has started.
         """
-        body = _given(seat_id=seat_id, starts_at=starts_at, date=date, time=clock, slots=slots)
+        body = _given(seat_id=seat_id, starts_at=starts_at, date=date, time=clock)
+        body |= _given(slots=slots, end_time=end_time)
         return await self._write(f"{_booking_path(booking_id)}/move", body, Booking, key=key, signed=True)
 
     async def end(self, booking_id: str, *, key: str | None = None) -> Booking:
@@ -431,6 +433,18 @@ class Bookings(BaseClient):
         """Iterate over the caller's bookings; `when` is "upcoming" or "past", and `limit` is the size of a page."""
         query = {"when": when, "status": status, "limit": limit}
         async for booking in self._read_all("/api/v1/bookings", BookingPage, query):
+            yield booking
+
+    async def agenda(
+        self, *, user_id: str | None = None, space_id: str | None = None, limit: int | None = None
+    ) -> AsyncIterator[Booking]:
+        """Iterate over the confirmed and requested bookings that have not ended, earliest first.
+
+        Invitations and fixed desks are omitted. Deputies and staff can pass another person's `user_id`.
+        `limit` is the size of a page.
+        """
+        query = {"user_id": user_id, "space_id": space_id, "limit": limit}
+        async for booking in self._read_all("/api/v1/agenda", BookingPage, query):
             yield booking
 
     async def history_page(self, *, limit: int | None = None, cursor: str | None = None) -> BookingPage:

@@ -25,6 +25,7 @@ _ABOUT_NO_SPACE = frozenset(
 )
 _FILTERED_BY_QUERY = frozenset(
     {
+        "/api/v1/agenda",
         "/api/v1/bookings",
         "/history",
         "/api/v1/people/{login}",

@@ -85,7 +85,7 @@ def parse_end(text: str, start: time) -> int:
     if minutes is None:
         raise body_error("/end_time", "must be a local time such as 14:00 or 24:00")
     if minutes <= start.hour * 60 + start.minute:
-        reason = "must be after `time`: midnight is 24:00, and a booking beyond it needs `slots`"
+        reason = "must be after the start: midnight is 24:00, and a booking beyond it needs `slots`"
         raise body_error("/end_time", reason)
     return minutes
 
@@ -104,7 +104,7 @@ def slots_until(space: Space, day: date, start_cell: int, end_minutes: int) -> i
     if rest:
         detail = f"The space is booked in slots of {space.slot_minutes} minutes."
         raise ApiError(
-            "off-grid", detail, errors=[("/end_time", "is not a whole number of slots after `time`")]
+            "off-grid", detail, errors=[("/end_time", "is not a whole number of slots after the start")]
         )
     return slots
 

@@ -129,6 +129,7 @@ TABLE = [
     Row("GET /api/v1/spaces/hq/availability?date=2026-12-01&booking_id={meeting}", MANAGERS),
     # Alice's lists.
     only(MANAGERS, "GET /api/v1/bookings?user_id={alice}", get_nothing={OTHER_STAFF}),
+    only(MANAGERS, "GET /api/v1/agenda?user_id={alice}", get_nothing={OTHER_STAFF}),
     only({OWNER, DEPUTY, ADMIN}, "GET /api/v1/me/week?user_id={alice}"),
     only({OWNER, DEPUTY}, "GET /api/v1/me/passes?user_id={alice}"),
     only(MANAGERS, "GET /api/v1/series?user_id={alice}", get_nothing={OTHER_STAFF}),

@@ -85,6 +85,7 @@ async def test_desk_that_was_repaired_during_the_slot_is_taken_from_its_repair(o
     moved = await office.post(f"{path}/move", {"seat_id": "A2"})
     assert (*place(moved), moved["seat_unavailable"]) == ("A2", "13:30", "16:00", False)
     assert place(await office.post(f"{path}/move", {"slots": 4})) == ("A2", "13:30", "17:00")
+    assert place(await office.post(f"{path}/move", {"end_time": "18:00"})) == ("A2", "13:30", "18:00")
     assert place(await office.post(f"{path}/end", token=office.alice)) == ("A2", "13:30", "14:00")
 
 
