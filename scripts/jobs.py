@@ -176,7 +176,7 @@ def verdict(jobs: Sequence[Job]) -> str:
         lines.append(f"{result:<7}{job.name} ({_minutes(job.seconds)}{counts})")
     slow = sorted(((seconds, test) for job in jobs for test, seconds in job.slow_tests.items()), reverse=True)
     if slow:
-        lines.append("These tests are slow for the first tier. Make them cheaper, or mark them `system`:")
+        lines.append("These tests are slow for the first tier. Make them cheaper, or mark them `slow`:")
         lines += [f"{seconds:6.1f} s  {test}" for seconds, test in slow]
     for job in jobs:
         lines += [f"NOT JUDGED, {count} skipped: {reason}" for reason, count in job.skip_reasons.items()]

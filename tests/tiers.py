@@ -1,7 +1,9 @@
 """A pytest plugin that divides the tests into two tiers, and reports their results to `scripts/test`.
 
-The marker `system` decides the tier. Every test in `SYSTEM_DIRECTORIES` gets it. Any other test needs it if it is slow, or
-if it starts node processes or another program. `tests/acceptance` is the one use of processes and a browser in the first tier.
+Two markers put a test into the second tier. Every test in `SYSTEM_DIRECTORIES` gets `system`, and any other
+test needs it if it starts node processes or another program. `tests/acceptance` is the one use of processes
+and a browser in the first tier. A `slow` test differs from those of the first tier only by its cost: it keeps
+the test clock, and `--tier=python` runs it together with them.
 """
 
 import json
@@ -14,13 +16,15 @@ import pytest
 
 TESTS = Path(__file__).parent
 SYSTEM_DIRECTORIES = {"browser", "chaos", "integration", "other_browsers", "simulation"}
+# The tests of each choice of `--tier`, by the marker that decides their tier.
+TIERS = {"first": {None}, "system": {"slow", "system"}, "python": {None, "slow"}}
 # A first-tier test that takes longer is named in the verdict. The limit allows for cores that other tests use too.
 SLOW_SECONDS = 5.0
 SLOW_ACCEPTANCE_SECONDS = 30.0
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--tier", choices=("first", "system"), help="run only the tests of this tier")
+    parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
     parser.addoption("--results-file", type=Path, help="append a JSON line for each finished test")
 
 
@@ -34,15 +38,20 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """Skip the files that cannot hold a test of the chosen tier, because every worker would spend seconds importing them."""
     tier = config.getoption("--tier")
     if _is_in_system_directory(collection_path):
-        return tier == "first" or None
+        return (tier and "system" not in TIERS[tier]) or None
     if tier == "system" and collection_path.match("test_*.py"):
-        return "mark.system" not in collection_path.read_text(encoding="utf-8") or None
+        source = collection_path.read_text(encoding="utf-8")
+        return not any(f"mark.{marker}" in source for marker in TIERS[tier]) or None
     return None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if tier := config.getoption("--tier"):
-        items[:] = [item for item in items if bool(item.get_closest_marker("system")) == (tier == "system")]
+        items[:] = [item for item in items if _marker_of(item) in TIERS[tier]]
+
+
+def _marker_of(item: pytest.Item) -> str | None:
+    return next(filter(item.get_closest_marker, ("system", "slow")), None)
 
 
 @cache
@@ -90,7 +99,7 @@ class ResultsFile:
         if report.when == "teardown":
             seconds = self._seconds.pop(test)
             limit = SLOW_ACCEPTANCE_SECONDS if "acceptance" in Path(report.fspath).parts else SLOW_SECONDS
-            is_slow = seconds > limit and "system" not in report.keywords
+            is_slow = seconds > limit and TIERS["system"].isdisjoint(report.keywords)
             self._write(
                 test=test,
                 outcome=self._outcomes.pop(test, "passed"),

@@ -19,6 +19,9 @@ def test_skipped(): pytest.skip("no browser")
 @pytest.mark.system
 def test_slow_system_test(): time.sleep(0.6)
 
+@pytest.mark.slow
+def test_moved(): time.sleep(0.6)
+
 @pytest.fixture
 def broken_teardown():
     yield
@@ -44,7 +47,7 @@ def finished(job):
 @pytest.fixture
 def verdict_of(jobs, tmp_path, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = system\n")
+    (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = system\n  slow\n")
     (tmp_path / "conftest.py").write_text("from tests import tiers\ntiers.SLOW_SECONDS = 0.5\n")
     (tmp_path / "test_suite.py").write_text(SUITE)
 
@@ -68,7 +71,13 @@ def test_second_tier_runs_the_marked_tests_and_shows_their_failures(verdict_of):
     *details, summary, totals = verdict_of("system")
     assert "planted in the teardown" in "\n".join(details)
     assert summary.startswith("FAILED ")
-    assert totals == "1 passed, 1 failed"
+    assert totals == "2 passed, 1 failed"
+
+
+def test_python_tests_include_the_moved_ones_without_naming_them_as_slow(verdict_of):
+    *details, totals = verdict_of("python")
+    assert totals == "3 passed, 0 failed, 1 skipped"
+    assert "test_moved" not in "\n".join(details)
 
 
 def test_check_that_exits_with_an_error_counts_as_a_failure(jobs, tmp_path):

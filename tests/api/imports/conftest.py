@@ -1,9 +1,8 @@
 """Import jobs with small parts, a token for nightly staff lists, and the offices of the booking tests."""
 
 import pytest
-from msgspec import msgpack
 
-from deskraft.api.imports.jobs import parsing, runner, worker
+from deskraft.api.imports.jobs import runner
 from tests.api.booking.conftest import mails, office, room_office
 from tests.api.support.accounts import scoped_token
 from tests.api.support.imports import import_table
@@ -15,14 +14,7 @@ __all__ = ["mails", "office", "room_office"]
 
 @pytest.fixture
 def small_parts(monkeypatch):
-    """Use parts of ten rows, and run the parser worker in-process instead of in a subprocess."""
-
-    async def parse(task, chunks, progress):
-        messages = []
-        worker.parse(task, b"".join(chunks), lambda each: messages.append(msgpack.encode(each)))
-        return parsing.collect(task, iter(messages).__next__, progress)
-
-    monkeypatch.setattr(parsing, "parse", parse)
+    """Use parts of ten rows."""
     monkeypatch.setattr(runner, "PART_ROWS", 10)
     monkeypatch.setattr(runner, "_RETRY_SECONDS", 0)
 

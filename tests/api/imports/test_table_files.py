@@ -177,6 +177,7 @@ async def test_zone_names_differing_only_in_whitespace_are_merged(node):
     ]
 
 
+@pytest.mark.real_clock  # The workbook goes through the real parser process.
 async def test_people_import_keeps_names_groups_and_blocked_status(node):
     await node.post("/api/v1/admin/groups", {"id": "sales", "name": "Продажи"}, await node.admin())
     files = [

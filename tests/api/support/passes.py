@@ -8,6 +8,7 @@ from tests.api.conftest import Node, expect_problem
 from tests.api.support.accounts import id_of
 from tests.api.support.paths import BOOKINGS, GROUPS, HQ, PASSES, USERS, WEEK
 from tests.api.support.responses import expect_ok
+from tests.api.support.snapshots import furnish_once
 
 ROOM = "B1"
 DAY_MINUTES = 24 * 60
@@ -21,6 +22,9 @@ class PassOffice:
         self.today = datetime.fromtimestamp(node.replica.now_ms() / 1000, ZoneInfo("Europe/Moscow")).date()
 
     async def open(self) -> None:
+        await furnish_once(self, self.node.replica, self._furnish)
+
+    async def _furnish(self) -> None:
         self.admin, self.alice, self.bob = (
             await self.node.admin(),
             await self.node.user(),

@@ -5,6 +5,7 @@ from tests.api.support.accounts import id_of
 from tests.api.support.bookings import create_booking
 from tests.api.support.paths import BOOKINGS, HQ
 from tests.api.support.responses import expect_ok
+from tests.api.support.snapshots import furnish_once
 
 VERA = {"name": "Vera", "email": "vera@example.org"}
 PAGE_URL = "https://desks.example.org"
@@ -18,14 +19,19 @@ class RoomOffice:
     """Test setup for the space "hq", in which A1 is a room for three people and B1 is a room for eight."""
 
     async def open(self, node):
-        self.node, self.admin = node, await node.admin()
+        self.node = node
+        await furnish_once(self, node.replica, self._furnish)
+        return self
+
+    async def _furnish(self):
+        node = self.node
+        self.admin = await node.admin()
         self.alice, self.bob = await node.user(), await node.user("bob")
         self.alice_id, self.bob_id = await id_of(node, self.alice), await id_of(node, self.bob)
         for seat_id, capacity in (("A1", 3), ("B1", 8)):
             await expect_ok(
                 await node.patch(f"{HQ}/seats/{seat_id}", {"kind": "room", "capacity": capacity}, self.admin)
             )
-        return self
 
     async def set(self, **rules):
         await expect_ok(await self.node.patch(HQ, rules, self.admin))
