@@ -22,6 +22,7 @@ def test_lighthouse_runs_only_on_demand() -> None:
         "end-to-end",
         "documents",
         "tests",
+        "stalls",
         "stock",
         "chaos",
         "api",
