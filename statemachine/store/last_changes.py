@@ -11,7 +11,6 @@ too low. Members may have different results, so rules must not read them.
 
 NAMES_KEPT = 16_384
 SPACES = "spaces"
-WAITS_ELSEWHERE = "waits-elsewhere"  # A booking has ended a waitlist entry of another space.
 
 
 class LastChanges:

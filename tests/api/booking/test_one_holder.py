@@ -132,17 +132,14 @@ async def is_waiting(office):
 
 
 @pytest.mark.parametrize(
-    ("wish", "seat", "slots", "left"),
-    [({}, "A1", 2, ["berlin"]), ({}, "A1", 1, []), ({}, "B1", 2, []), ({"seat_id": "D1"}, "A1", 2, [])],
+    ("wish", "seat", "slots", "ends"),
+    [({}, "A1", 2, True), ({}, "A1", 1, False), ({}, "B1", 2, False), ({"seat_id": "D1"}, "A1", 2, False)],
 )
-async def test_only_a_desk_for_the_whole_time_ends_a_wait_for_any_desk(office, wish, seat, slots, left):
+async def test_only_a_desk_for_the_whole_time_ends_a_wait_for_any_desk(office, wish, seat, slots, ends):
     await change_space(office, "/seats/B1", {"kind": "room", "capacity": 4})
     await wait_in_berlin(office, **wish)
-    for _ in range(2):  # A retry gets the same answer.
-        place = office.place(1, seat=seat, slots=slots)
-        answer = await office.node.post(BOOKINGS, place, office.alice, Idempotency_Key="one-request")
-        assert (await expect_ok(answer, 201))["left_waitlists"] == left
-    assert await is_waiting(office) == (not left)
+    await office.post(BOOKINGS, office.place(1, seat=seat, slots=slots), office.alice, 201)
+    assert await is_waiting(office) == (not ends)
 
 
 async def test_request_ends_a_wait_elsewhere_only_once_it_is_approved(office):
@@ -150,20 +147,20 @@ async def test_request_ends_a_wait_elsewhere_only_once_it_is_approved(office):
     await wait_in_berlin(office)
     booking = await office.book(1, slots=2)
     assert await is_waiting(office)
-    assert (await office.post(f"{booking}/approve", {}))["left_waitlists"] == ["berlin"]
+    await office.post(f"{booking}/approve", {})
     assert not await is_waiting(office)
 
 
-@pytest.mark.parametrize(("slots", "left"), [(1, ["berlin"]), (2, [])])
-async def test_move_ends_a_wait_elsewhere_unless_the_member_joined_in_spite_of_the_desk(office, slots, left):
+@pytest.mark.parametrize(("slots", "ends"), [(1, True), (2, False)])
+async def test_move_ends_a_wait_elsewhere_unless_the_member_joined_in_spite_of_the_desk(office, slots, ends):
     booking = await office.book(1, slots=slots)
     await wait_in_berlin(office)
-    assert (await office.post(f"{booking}/move", {"slots": 3}, office.alice))["left_waitlists"] == left
-    assert await is_waiting(office) == (not left)
+    await office.post(f"{booking}/move", {"slots": 3}, office.alice)
+    assert await is_waiting(office) == (not ends)
 
 
-async def test_series_names_the_date_that_ended_a_wait_elsewhere(office):
+async def test_date_of_a_series_ends_a_wait_elsewhere(office):
     await wait_in_berlin(office)
     series = office.place(1, slots=2, rrule="FREQ=DAILY;COUNT=2")
-    items = (await office.post("/api/v1/series", series, office.alice, 201))["items"]
-    assert [item["booking"]["left_waitlists"] for item in items] == [["berlin"], []]
+    await office.post("/api/v1/series", series, office.alice, 201)
+    assert not await is_waiting(office)

@@ -56,7 +56,6 @@ async def break_seat(office, seat, first, last):
 async def test_seat_of_the_same_kind_pauses_the_entry_until_it_is_cancelled(office, other, state):
     await join(office)
     booking = await office.post(BOOKINGS, office.place(1) | other, office.alice, 201)
-    assert booking["left_waitlists"] == []
     assert await state_once_free(office) == state
     await office.post(f"{BOOKINGS}/{booking['id']}/cancel", {}, office.alice)
     assert await state_of_entry(office) == "promoted"
