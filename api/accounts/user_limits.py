@@ -12,7 +12,7 @@ from deskraft.api.core.problems import body_error
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.views.unusable_passes import Spending, usable_accounts
 from deskraft.api.spaces.spaces.ended_flat_rates import FlatRatesBefore
-from deskraft.api.spaces.spaces.overrides import override_after
+from deskraft.api.spaces.spaces.overrides import check_override, override_after
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy, SetLimits
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.overrides import merged, overrides_for
@@ -40,36 +40,39 @@ async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
     bookings of a flat rate.
     """
     replica, user_id = context.services.replica, path_id(context, "user_id", "user-not-found")
+    _check_policies(body.policies or ())
+    barred = None if body.barred is UNSET else _cells(body.barred)
     usable_before = usable_accounts(replica.state, [user_id])
     flat_rates = FlatRatesBefore(replica.state, [user_id])
     outcome = await submit_resolved(
-        context, body, lambda state: _command(state, user_id, body), "user-not-found"
+        context, body, lambda state: _command(state, user_id, body, barred), "user-not-found"
     )
     warnings = [*Spending(replica.state).warnings(usable_before), *await flat_rates.warnings(replica.state)]
     return warnings_response(warnings, outcome.index)
 
 
-def _command(state: State, user_id: str, body: LimitsBody) -> SetLimits:
+def _command(state: State, user_id: str, body: LimitsBody, barred: tuple[int, int] | None) -> SetLimits:
     stored = state.accounts.own_limits.get(user_id) or OwnLimits(user_id)
     policies = stored.policies if body.policies is UNSET else _policies(state, stored, body.policies)
-    barred = stored.barred if body.barred is UNSET else _cells(body.barred)
     based_on = stored if state.version >= SINCE["SetLimits.based_on"] else None
-    return SetLimits(user_id, policies, barred, based_on)
+    return SetLimits(user_id, policies, stored.barred if barred is None else barred, based_on)
+
+
+def _check_policies(bodies: tuple[OwnPolicyBody, ...]) -> None:
+    if len({body.space_id for body in bodies}) < len(bodies):
+        raise body_error("/policies", "contains the same space twice")
+    for number, body in enumerate(bodies):
+        check_override(body.policy, f"/policies/{number}/policy")
 
 
 def _policies(state: State, stored: OwnLimits, bodies: tuple[OwnPolicyBody, ...]) -> tuple[OwnPolicy, ...]:
-    if len({body.space_id for body in bodies}) < len(bodies):
-        raise body_error("/policies", "contains the same space twice")
     by_space = {entry.space_id: entry for entry in stored.policies}
     group_ids = set(state.accounts.groups_of(stored.user_id))
     policies = []
-    for number, body in enumerate(bodies):
+    for body in bodies:
         rules = rules_of(state, body.space_id)
         base = merged(rules.policy, overrides_for(rules, group_ids))
-        pointer = f"/policies/{number}/policy"
-        override = override_after(
-            body.policy, by_space.get(body.space_id), base, rules, state.version, pointer
-        )
+        override = override_after(body.policy, by_space.get(body.space_id), base, rules, state.version)
         policies.append(OwnPolicy(body.space_id, *override))
     return tuple(policies)
 

@@ -75,6 +75,14 @@ def local_start(space: Space, cell: int) -> tuple[date, time]:
     return start.date(), start.time().replace(fold=0)
 
 
+def check_exceptions(exceptions: Exceptions) -> None:
+    """Raise `ApiError` if an exception's date or start is malformed, which needs no state."""
+    for index, exception in enumerate(exceptions):
+        required_date(exception.date, f"/exceptions/{index}/date")
+        if exception.starts_at is not None:
+            cell_of_instant(exception.starts_at)
+
+
 def _with_exceptions(targets: Sequence[Target], exceptions: Exceptions) -> list[Target | None]:
     """Return the targets with the exceptions applied. A skipped date is None."""
     numbers = {target.day: number for number, target in enumerate(targets)}

@@ -86,17 +86,19 @@ def _charges_desk_days(policy: Policy, rules: SpaceRules) -> bool:
     return is_charged and not policy.desks_by_hour
 
 
+def check_override(body: OverrideBody, pointer: str) -> None:
+    """Raise `ApiError` if the body sets a limit that a group or user cannot have."""
+    if body.one_seat_everywhere is True:
+        raise body_error(f"{pointer}/one_seat_everywhere", "can only be set for the whole space")
+
+
 def override_after(
-    body: OverrideBody, stored: Override | None, base: Policy, rules: SpaceRules, version: int, pointer: str
+    body: OverrideBody, stored: Override | None, base: Policy, rules: SpaceRules, version: int
 ) -> tuple[Policy, int]:
-    """Return the `policy` and `inherited` of a group's or user's limits over `base` after a request. Raises
-    `ApiError`.
+    """Return the `policy` and `inherited` of a group's or user's limits over `base` after a request.
 
     A cluster whose rules cannot inherit yet gets a copy of the inherited values.
     """
-    if body.one_seat_everywhere is True:
-        detail = "can only be set for the whole space"
-        raise body_error(f"{pointer}/one_seat_everywhere", detail)
     changes = _changes(body)
     fields = (set_fields(stored) if stored else {}) | changes
     own_fields = {name: value for name, value in fields.items() if value is not None}
