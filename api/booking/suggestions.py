@@ -106,7 +106,7 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     query = context.query
     if ("time" in query) == ("part" in query):
         raise parameter_error("time", "give exactly one of `time` and `part`")
-    if "part" in query and "slots" in query:
+    if "part" in query and query.get("slots", 1) != 1:
         raise parameter_error("slots", "cannot be combined with `part`")
     if "space_id" in query:
         space = state.spaces.by_id.get(query["space_id"])

@@ -89,7 +89,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
 
     An import never grants the administrator or staff role. A person is matched to an account by login, employee id or email
     address, unless the row contradicts the account. The account then follows the cells that differ from the last list. People
-    who have left are blocked. A token with the scope `admin:staff-list` can import only people.
+    who have left are blocked. A token needs the scope `admin:people` for every table but people.
 
     With `hold`, a doubtful row of a staff list does not refuse the file. It waits, and `held` in the response says why. A row
     that would reopen a blocked account under another name waits even without `hold`.
