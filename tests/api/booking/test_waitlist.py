@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from tests.api.conftest import Node, expect_problem
 
 BOOKINGS = "/api/v1/bookings"
@@ -92,3 +94,24 @@ async def test_waitlist_entry_survives_space_changes_and_closure(node: Node) -> 
     assert (await seen(node, waiting, bob))["status"] == "promoted"
     view = await (await node.get(f"{BOOKINGS}/{booking['id']}", alice)).json()
     assert view["status"] == "cancelled"
+
+
+@pytest.mark.parametrize(("seat_id", "retired"), [("K1", "/seats/K1"), ("K1", ""), (None, "")])
+async def test_wait_is_outdated_while_its_seat_or_space_is_retired(node, seat_id, retired):
+    admin, alice, bob = await node.admin(), await node.user(), await node.user("bob")
+    space, place = (
+        "/api/v1/admin/spaces/kolkata",
+        {"space_id": "kolkata", "starts_at": "2026-12-01T10:00:00+05:30"},
+    )
+    assert (await node.post("/api/v1/bookings", place | {"seat_id": "K1"}, bob)).ok
+    entry = await (await node.post("/api/v1/waitlist", place | {"seat_id": seat_id}, alice)).json()
+    if retired:  # A space needs a seat.
+        assert (await node.post(f"{space}/seats", {"id": "K2"}, admin)).ok
+    for is_retired, expected in (True, ("outdated", None)), (False, ("waiting", 1)):
+        change = {"retired": is_retired}
+        if (response := await node.patch(space + retired, change, admin)).status == 409:
+            change["affected_token"] = (await response.json())["affected"]["token"]
+            response = await node.patch(space + retired, change, admin)
+        assert response.ok, await response.text()
+        shown = await (await node.get(f"/api/v1/waitlist/{entry['id']}", alice)).json()
+        assert (shown["status"], shown["position"]) == expected
