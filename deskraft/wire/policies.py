@@ -6,7 +6,7 @@ from msgspec import Meta, Struct
 
 HOUR = 60
 _CANCEL_ONE = "Cancel one first: deskraft history --when upcoming"
-_CANCEL_OR_MOVE = "Cancel or move that one: deskraft history --when upcoming"
+_CANCEL_OR_MOVE = "Cancel or move that booking, or release that day of a fixed desk: deskraft assignment list, or deskraft history --when upcoming"
 
 
 class Number(Struct, frozen=True):

@@ -174,3 +174,10 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     renews_on: RenewsOn = None
     shortage: ShortageView | None = None
     user_id: Annotated[str, Meta(description="The account to which the staff list gives an address.")] = ""
+    own_booking_id: Annotated[
+        str,
+        Meta(
+            description="For a new booking: the person's own booking that holds the seat, or with `any` a "
+            "matching desk, for some of that time. Only callers who may read that booking get it."
+        ),
+    ] = ""

@@ -1,6 +1,4 @@
-"""Tests of `deskraft book` for a seat that the same person already has."""
-
-import json
+"""Tests of `deskraft book` for a taken seat. tests/api/booking/test_own_booking.py has those that need the rules."""
 
 import pytest
 
@@ -13,38 +11,24 @@ TAKEN = "The seat is taken at that time"
 
 @pytest.fixture
 def deskraft(shell: Shell, node: FakeNode) -> Shell:
-    """Return the shell of a member who has booked A1 from 10:00, and has it as a fixed desk from 9:00."""
+    """Return the shell of a member who has booked A1 from 10:00."""
     assert shell("login", "ada").exit_code == 0
     node.on("POST /book", problem(409, "seat-taken", title=TAKEN, alternatives=[ALTERNATIVE]))
-    node.on("GET /api/v1/bookings", ok({"items": [BOOKING], "next": None}))
+    node.on("GET /api/v1/agenda", ok({"items": [BOOKING], "next": None}))
     return shell
 
 
-@pytest.mark.parametrize(
-    ("words", "reason", "offers_others"),
-    [
-        ("a1 2026-12-01 10", "You already have A1 at that time", False),
-        ("A1 2026-12-01 9-11", "You already have A1 for a part of that time", True),
-        ("A1 2026-12-01 --part day", "You already have A1 for a part of that time", True),
-        ("A1 2026-12-01 9", "A1 is your fixed desk on that day, so you need no booking", False),
-        ("A1 2026-12-01 8", TAKEN, True),
-        ("A2 2026-12-01 10", TAKEN, True),
-        ("A1 2026-12-01 10 --guest Vera", TAKEN, True),
-    ],
-)
-def test_refusal_tells_own_seat_from_taken_one(deskraft, words, reason, offers_others):
+@pytest.mark.parametrize("words", ["A1 2026-12-01 8", "A2 2026-12-01 10", "A1 2026-12-01 10 --guest Vera"])
+def test_seat_of_somebody_else_is_called_taken(deskraft, words):
     result = deskraft("book", *words.split())
-    assert (result.exit_code, result.stderr.splitlines()[0]) == (1, f"Refused: {reason}")
-    assert ("Free instead" in result.stderr) == offers_others
-    assert reason == TAKEN or "waitlist" not in result.stderr
-
-
-def test_scripts_still_get_seat_taken(deskraft):
-    assert json.loads(deskraft("book", "A1", "2026-12-01", "10", "--json").stdout)["title"] == TAKEN
+    assert (result.exit_code, result.stderr.splitlines()[0]) == (1, f"Refused: {TAKEN}")
+    assert "Free instead" in result.stderr
 
 
 def test_refusal_stands_if_bookings_cannot_be_read(deskraft, node):
-    node.on("GET /api/v1/bookings", problem(403, "not-in-scope"))
+    node.on("POST /book", problem(409, "seat-taken", title=TAKEN, own_booking_id=BOOKING["id"]))
+    assert deskraft("book", "A1", "2026-12-01", "10").stderr.startswith("Refused: You already have A1")
+    node.on("GET /api/v1/agenda", problem(403, "not-in-scope"))
     assert deskraft("book", "A1", "2026-12-01", "10").stderr.startswith(f"Refused: {TAKEN}")
 
 

@@ -294,3 +294,37 @@ async def test_end_time_books_exactly_those_hours(node, seat, day, start, end, e
     body = {"seat": seat, "date": day, "time": start, "end_time": end}
     booking = await expect_ok(await node.post("/book", body, await node.user()), 201)
     assert (booking["starts_at"][:16], booking["ends_at"]) == (f"{day}T{start}", ends_at)
+
+
+async def offered(node, token, **filters):
+    problem = await expect_problem(await node.post("/book", ANY | {"any": filters}, token), 409, "seat-taken")
+    return {place["seat_id"] for place in problem.get("alternatives", ())}
+
+
+@pytest.mark.parametrize("fixed", ["A1", "A2", "A3", "B1"])
+async def test_full_office_offers_other_hours_whichever_desk_is_fixed(node, fixed):
+    admin, bob = await node.admin(), await node.user("bob")
+    terms = {"seat_id": fixed, "user_id": await node.register("holder"), "from": "2026-11-25"}
+    await expect_ok(await node.post("/api/v1/spaces/hq/assignments", terms, admin), 201)
+    others = {"A1", "A2", "A3", "B1"} - {fixed}
+    for seat_id in others:
+        await create_booking(node, bob, seat_id=seat_id)
+    seat_ids = await offered(node, await node.user())
+    assert seat_ids and seat_ids <= others
+
+
+async def test_office_of_broken_and_fixed_desks_is_full_and_not_out_of_service(node):
+    admin = await node.admin()
+    for seat_id in "A1", "A2", "A3":
+        await expect_ok(await node.patch(f"{HQ}/seats/{seat_id}", {"outages": OUTAGE}, admin))
+    terms = {"seat_id": "B1", "user_id": await node.register("holder"), "from": "2026-11-25"}
+    await expect_ok(await node.post("/api/v1/spaces/hq/assignments", terms, admin), 201)
+    assert await offered(node, await node.user()) == set()
+
+
+@pytest.mark.parametrize("filters", [{"fields": ["screen>=27"]}, {"zone": "loft"}, {"attributes": ["quiet"]}])
+async def test_alternatives_match_the_filters(node, filters):
+    admin = await define_seat_fields(node)
+    await expect_ok(await node.patch(f"{HQ}/seats/A2", {"zone": "Loft", "attributes": ["quiet"]}, admin))
+    await create_booking(node, await node.user("bob"), seat_id="A2")
+    assert await offered(node, await node.user(), **filters) == {"A2"}

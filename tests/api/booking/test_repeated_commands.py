@@ -141,7 +141,7 @@ async def test_repeat_without_a_space_keeps_the_first_space_and_outcome(run):
     # This attempt chose the space before its last desk went, and the repeat would now choose another.
     assert (await run("book any 2026-12-01 10:00 --space hq --key race")).exit_code == 1
     repeat = await run("book any 2026-12-01 10:00 --key race")
-    assert (repeat.exit_code, "is taken" in repeat.output) == (1, True)
+    assert (repeat.exit_code, "You already have Desk B1" in repeat.output) == (1, True)
 
 
 async def test_outcome_is_shown_only_to_callers_who_could_have_made_the_write(node, run):

@@ -16,6 +16,7 @@ import { Dismissed, hasLapsed, onReturn, onUser, UNANSWERED, user } from "../../
 import { busy } from "../../lib/ui.js";
 import { activePlace } from "../../lib/unconfirmed.js";
 import { clearFailures, showOutcome, showPending, waitText } from "./notices.js";
+import { withOwnBooking } from "./own_seat.js";
 import { readOutcome } from "./standing.js";
 
 const SENDING_MS = 120_000;
@@ -111,7 +112,7 @@ class Delivery {
     try {
       answer = await this.retrying(() => this.send());
     } catch (problem) {
-      if (problem instanceof Problem) return { problem };
+      if (problem instanceof Problem) return { problem: await withOwnBooking(problem, this.request.place) };
       throw problem;
     }
     if (answer && !this.isLate && this.openSender) return { answer };

@@ -22,6 +22,7 @@ from deskraft.client.models import (
     PreviewedDate,
     Space,
     Step,
+    Waiting,
     Wish,
 )
 lazy from deskraft.client._async_client import Client
@@ -112,7 +113,7 @@ for_person = click.option(
 ANY = completion.ANY_SEAT
 MAX_HISTORY_ITEMS = 10_000
 PAGE_ITEMS = 100
-SPACES_SECONDS = 2.0  # The timeout for fetching space names after the command's main request has finished.
+FOLLOW_UP_SECONDS = 2.0  # The timeout of each read after the command's main request has finished.
 
 
 async def _spaces(client: Client) -> dict[str, Space]:
@@ -194,6 +195,7 @@ def book(
         raise click.UsageError(f"--{'with' if having else 'near'} requires 'any' instead of a seat")
     attributes, fields = completion.parted(having)
     spaces: dict[str, Space] = {}
+    waits: list[Waiting] = []
     options = {"--for": login, "--guest": guest, "--note": note, "--subject": subject}
     extra_options = "".join(f" {name} {shell_word(value)}" for name, value in options.items() if value)
 
@@ -216,13 +218,14 @@ def book(
                 booking = await client.book_local(seat, date, time, space=space_id, **request)
         except Refused as refused:
             spaces.update(await _spaces_if_any(client))
-            if refused.code != "seat-taken" or guest is not None:
+            if guest is not None:
                 raise
             searched = [space for space in spaces.values() if space_id in (None, space.id)]
             wanted = own_seat.wanted_in(searched, seat, date, time, slots, part)
             raise await own_seat.explained(client, refused, wanted, user_id, login) from None
         if not context.wants_json():
             spaces.update(await _spaces_if_any(client))
+            waits.extend(entry for entry in await _waits_during(client, booking) if entry.paused)
         return booking
 
     booking = context.run(
@@ -235,7 +238,16 @@ def book(
         booking,
         _headline(render.booked(booking), booking, spaces),
         *check_in_hint(booking),
+        *(_pause_line(entry, spaces) for entry in waits),
         f"Cancel it with: deskraft cancel {booking.id}{context.server_option()}",
+    )
+
+
+def _pause_line(entry: Waiting, spaces: dict[str, Space]) -> str:
+    return (
+        f"The wait for {entry.seat_id or 'any desk'} in {entry.space_id}, {render.span_in(entry, spaces)}, "
+        "is paused while another seat is booked for that time. "
+        f"Leave it with: deskraft waitlist leave {entry.id}{context.server_option()}"
     )
 
 
@@ -262,7 +274,7 @@ async def user_id_of(client: Client, login: str) -> str:
 async def _spaces_if_any(client: Client) -> dict[str, Space]:
     """Fetch the spaces, so that times can be shown in their time zones. Return {} on failure, so the booking's result is still shown."""
     try:
-        async with asyncio.timeout(SPACES_SECONDS):
+        async with asyncio.timeout(FOLLOW_UP_SECONDS):
             return await _spaces(client)
     except Refused, NoNodeAnswers, TimeoutError:
         return {}
@@ -334,7 +346,7 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
         await lost_refunds.confirm_booking(client, resolved_id)
         cancelled = await client.cancel(resolved_id, reason=reason)
         if not context.wants_json():
-            waits.extend(await _waits_during(client, cancelled))
+            waits.extend(map(_wait_line, await _waits_during(client, cancelled)))
         return cancelled
 
     booking = context.run(work, explain=lambda refused: hints.advise(refused, booking=booking_id))
@@ -345,20 +357,27 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
     )
 
 
-async def _waits_during(client: Client, cancelled: Booking) -> list[str]:
-    """Return a line for each waitlist entry of the owner that goes on, or was served, at that time."""
+async def _waits_during(client: Client, booking: Booking) -> list[Waiting]:
+    """Return the owner's waitlist entries that go on, or were served, during the booking."""
     try:
-        entries = await client.waitings(user_id=cancelled.user_id) if cancelled.user_id else []
-    except NoNodeAnswers, Refused:
-        return []  # The cancellation has succeeded.
-    server = context.server_option()
+        async with asyncio.timeout(FOLLOW_UP_SECONDS):
+            entries = await client.waitings(user_id=booking.user_id) if booking.user_id else []
+    except NoNodeAnswers, Refused, TimeoutError:
+        return []  # The command's write has succeeded.
     return [
-        f"The waitlist has booked a seat for that time. Cancel it with: deskraft cancel {entry.booking_id}{server}"
-        if entry.booking_id
-        else f"The wait for that time goes on. Leave it with: deskraft waitlist leave {entry.id}{server}"
+        entry
         for entry in entries
-        if entry.starts_at < cancelled.ends_at and cancelled.starts_at < entry.ends_at
+        if entry.status != "outdated"
+        and entry.starts_at < booking.ends_at
+        and booking.starts_at < entry.ends_at
     ]
+
+
+def _wait_line(entry: Waiting) -> str:
+    server = context.server_option()
+    if entry.booking_id:
+        return f"The waitlist has booked a seat for that time. Cancel it with: deskraft cancel {entry.booking_id}{server}"
+    return f"The wait for that time goes on. Leave it with: deskraft waitlist leave {entry.id}{server}"
 
 
 @click.command()

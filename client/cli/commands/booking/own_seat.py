@@ -1,21 +1,26 @@
-"""Finds out whether a seat that was refused as taken is taken by the very person for whom it was wanted."""
+"""Explains a refused booking by a booking or fixed desk that the same person already has."""
 
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
-from deskraft.client.cli import context, render, terminal
+from msgspec.structs import asdict, replace
+
+from deskraft.client.cli import completion, context, render, terminal
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.client.models import Alternative, Booking, Problem, Slot, Space
 from deskraft.wire.names import NameIndex
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.client.cli.space_zones import zone_of
 
-BOOKINGS_SEARCHED = 200
+PAGE_ITEMS = 200
+BOOKINGS_SEARCHED = 2_000
+FIXED_DESK_REFUSALS = ("seat-taken", "seated-elsewhere", "seated-in-another-space")
 
 
 class Wanted(NamedTuple):
-    """A seat and a time. `date` is the local date of the start."""
+    """A seat and a time. `seat_id` is empty for any desk, and `date` is the local date of the start."""
 
     space_id: str
     seat_id: str
@@ -29,23 +34,19 @@ class Wanted(NamedTuple):
 
 
 class AlreadyBooked(Refused):
-    """The refusal `seat-taken`, where the same person has the seat: by `bookings`, or else as a fixed desk."""
+    """A refusal that the person's own bookings or fixed desk explain. `lines` name them, and the next step."""
 
-    def __init__(self, title: str, bookings: list[Booking], alternatives: list[Alternative]) -> None:
-        super().__init__(Problem(type="seat-taken", title=title, alternatives=alternatives))
-        self.bookings = bookings
+    def __init__(self, title: str, lines: list[str], alternatives: Iterable[Alternative] = ()) -> None:
+        super().__init__(Problem(type="seat-taken", title=title, alternatives=list(alternatives)))
+        self.lines = lines
 
 
 def advise(refused: Refused) -> bool:
-    """Print the bookings of an `AlreadyBooked`, and how to change them. Return whether the refusal is one."""
+    """Print the lines of an `AlreadyBooked`. Return whether the refusal is one."""
     if not isinstance(refused, AlreadyBooked):
         return False
-    for booking in refused.bookings:
-        when = render.span(booking.starts_at, booking.ends_at, booking.timezone)
-        terminal.echo(f"  {when}  {booking.id}", err=True)
-    if refused.bookings:
-        command = f"deskraft move {refused.bookings[0].id} --slots N{context.server_option()}"
-        terminal.echo(f"To change its length: {command}", err=True)
+    for line in refused.lines:
+        terminal.echo(line, err=True)
     return True
 
 
@@ -55,6 +56,8 @@ def wanted_in(
     """Return what `deskraft book` asked for, or None if none of the spaces has the seat."""
     for space in spaces:
         seat_ids = NameIndex((candidate.id, candidate.label) for candidate in space.seats).matches(seat)
+        if seat == completion.ANY_SEAT:
+            seat_ids = [""]
         if not seat_ids:
             continue
         if time is not None:
@@ -82,39 +85,81 @@ async def explained(
     login: str | None = None,
 ) -> Refused:
     """Return `AlreadyBooked` if the person's own bookings or fixed desk explain the refusal, and otherwise the refusal itself."""
-    if refused.code != "seat-taken" or wanted is None or context.wants_json():
+    own_id = refused.problem.own_booking_id
+    if wanted is None or context.wants_json() or not (own_id or refused.code in FIXED_DESK_REFUSALS):
         return refused
-    try:
-        bookings = await _bookings(client, wanted, user_id)
-        is_fixed = not bookings and user_id is None and await _is_fixed_desk(client, wanted)
-    except DeskraftError:  # The caller may be allowed to book, but not to list these bookings.
-        return refused
-    if is_fixed:
-        return AlreadyBooked(
-            f"{wanted.seat_id} is your fixed desk on that day, so you need no booking", [], []
-        )
-    if not bookings:
-        return refused
+    # The caller may be allowed to book, but not to read these bookings.
+    with suppress(DeskraftError):
+        if not own_id:
+            return await _by_fixed_desk(client, refused, wanted, user_id, login) or refused
+        bookings = await _bookings_during(client, wanted, user_id)
+        if own := next((booking for booking in bookings if booking.id == own_id), None):
+            same_seat = [booking for booking in bookings if booking.seat_id == own.seat_id]
+            return _by_bookings(refused, wanted, same_seat, login)
+    return refused
+
+
+async def _bookings_during(client: Client, wanted: Wanted, user_id: str | None) -> list[Booking]:
+    """Return the person's bookings that hold the wanted seat, or any seat, for some of the wanted time.
+
+    A pending change also holds its approved place, and is returned at that place if only that one matches.
+    """
+    agenda = client.agenda(user_id=user_id, space_id=wanted.space_id, limit=PAGE_ITEMS)
+    bookings = []
+    for booking in await context.first_items(agenda, BOOKINGS_SEARCHED):
+        places = [booking]
+        if (approved := booking.approved_place) is not None:
+            label = booking.seat_label if approved.seat_id == booking.seat_id else approved.seat_id
+            places.append(replace(booking, **asdict(approved), seat_label=label, status="confirmed"))
+        matches = [
+            place for place in places if wanted.seat_id in ("", place.seat_id) and wanted.overlap(place)
+        ]
+        bookings += matches[:1]
+    return bookings
+
+
+def _by_bookings(
+    refused: Refused, wanted: Wanted, bookings: list[Booking], login: str | None
+) -> AlreadyBooked:
     has = f"{'You already have' if login is None else f'{login} already has'} {bookings[0].seat_label}"
-    if sum(map(wanted.overlap, bookings), timedelta()) < wanted.ends_at - wanted.starts_at:
-        return AlreadyBooked(f"{has} for a part of that time", bookings, refused.alternatives)
-    return AlreadyBooked(f"{has} at that time", bookings, [])
+    lines = [
+        f"  {render.span(booking.starts_at, booking.ends_at, booking.timezone)}  {booking.status}  {booking.id}"
+        for booking in bookings
+    ]
+    lines.append(f"To change its length: deskraft move {bookings[0].id} --slots N{context.server_option()}")
+    if sum(map(wanted.overlap, bookings), timedelta()) >= wanted.ends_at - wanted.starts_at:
+        return AlreadyBooked(f"{has} at that time", lines)
+    reason = "" if refused.code == "seat-taken" else f". {refused.problem.title}"
+    return AlreadyBooked(f"{has} for a part of that time{reason}", lines, refused.alternatives)
 
 
-async def _bookings(client: Client, wanted: Wanted, user_id: str | None) -> list[Booking]:
-    """Return the person's live bookings of the seat that overlap the wanted time, earliest first."""
-    page = await client.bookings_page(
-        when="upcoming", space_id=wanted.space_id, last=wanted.date, user_id=user_id, limit=BOOKINGS_SEARCHED
-    )
-    live = [booking for booking in page.items if booking.status in ("confirmed", "requested")]
-    own = [booking for booking in live if booking.seat_id == wanted.seat_id and wanted.overlap(booking)]
-    return sorted(own, key=lambda booking: booking.starts_at)
+async def _by_fixed_desk(
+    client: Client, refused: Refused, wanted: Wanted, user_id: str | None, login: str | None
+) -> AlreadyBooked | None:
+    """Explain the refusal by a fixed desk that the person holds at the wanted time, or return None."""
+    is_fixed = f"is {'your' if login is None else f"{login}'s"} fixed desk on that day"
+    if wanted.seat_id and (label := await _fixed_desk_label(client, wanted, user_id)):
+        return AlreadyBooked(
+            f"{label} {is_fixed}, so {'you' if login is None else 'they'} need no booking", []
+        )
+    if refused.code == "seat-taken":
+        return None
+    for desk in await client.assignments.mine(user_id=user_id):
+        place = wanted._replace(space_id=desk.space_id, seat_id=desk.seat_id)
+        if label := await _fixed_desk_label(client, place, user_id):
+            command = f"deskraft assignment release {wanted.date} --space {desk.space_id} --id {desk.id}"
+            advice = f"To sit elsewhere, first release that day: {command}{context.server_option()}"
+            return AlreadyBooked(f"{label} {is_fixed}, and only one seat at a time is allowed", [advice])
+    return None
 
 
-async def _is_fixed_desk(client: Client, wanted: Wanted) -> bool:
-    """Return whether the caller has the seat at the wanted time without a booking of it."""
-    day = await client.availability(wanted.space_id, wanted.date)
-    states = next((seat.slots for seat in day.seats if seat.id == wanted.seat_id), [])
-    return any(
-        state == "mine" and wanted.overlap(slot) for slot, state in zip(day.slots, states, strict=False)
-    )
+async def _fixed_desk_label(client: Client, wanted: Wanted, user_id: str | None) -> str:
+    """Return the seat's label if the person has the seat at the wanted time without a booking, or else ""."""
+    day = await client.availability(wanted.space_id, wanted.date, user_id=user_id)
+    for seat in day.seats:
+        if seat.id == wanted.seat_id and any(
+            state == "mine" and wanted.overlap(slot)
+            for slot, state in zip(day.slots, seat.slots, strict=False)
+        ):
+            return "" if await _bookings_during(client, wanted, user_id) else seat.label
+    return ""
