@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from deskraft.proxied_wire import Impairment
 from scripts.tools.chaos.namespace_network import (
     HERE,
     RESET_MS,
@@ -23,7 +24,7 @@ from scripts.tools.chaos.namespace_network import (
     missing,
     spaces_for,
 )
-from scripts.tools.chaos.proxy_network import API, Impairment
+from scripts.tools.chaos.proxy_network import API
 from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.seeds import seed_of_run
 

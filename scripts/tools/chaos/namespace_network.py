@@ -15,8 +15,9 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from deskraft.proxied_wire import Impairment
 from scripts.tools import system_programs
-from scripts.tools.chaos.proxy_network import API, Impairment, Network, Wire
+from scripts.tools.chaos.proxy_network import API, Network, Wire
 from scripts.tools.cluster.cluster import ProcessCluster
 
 CLONE_NEWNET = 0x4000_0000  # From linux/sched.h.

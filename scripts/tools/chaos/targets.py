@@ -29,11 +29,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from deskraft.proxied_wire import Impairment
 from scripts.tools.chaos.probes import (
     Bench,
     running_bench,
 )
-from scripts.tools.chaos.proxy_network import Impairment
 from scripts.tools.cluster.cluster import NodeProcess
 from scripts.tools.simulator.record import release_name
 

@@ -2,10 +2,10 @@
 
 import asyncio
 
+from deskraft.proxied_wire import ProxiedWire
 from scripts.tools.chaos.faults import FAULTS, FaultKind, Nemesis
 from scripts.tools.chaos.faults.disks import NEARLY_BYTES, SYNCS, WRITES, fill_but
 from scripts.tools.chaos.faults.testbed import FOR_EVER, missing_disks, missing_tracing, traced
-from scripts.tools.chaos.proxy_network import ProxiedWire
 
 
 async def cut_link(nemesis: Nemesis, seconds: float) -> None:

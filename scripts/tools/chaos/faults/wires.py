@@ -3,8 +3,8 @@
 import asyncio
 import time
 
+from deskraft.proxied_wire import Impairment
 from scripts.tools.chaos.faults.nemesis import ABUSES, InjectedFault, Nemesis
-from scripts.tools.chaos.proxy_network import Impairment
 from scripts.tools.cluster.cluster import NodeProcess
 
 RECONNECTED_SECONDS = 5.0  # Time allowed for a node to catch up after the last reset of its links.
