@@ -12,7 +12,7 @@ log = logging.getLogger("deskraft.node")
 async def check_listening_names(config: Config, node_id: str) -> str:
     """Return a one-line error if the node must listen on a name that does not resolve, otherwise an empty string."""
     address = config.nodes[node_id]
-    listeners = filter(None, (address.listens_raft, address.listens_api, config.web.metrics))
+    listeners = filter(None, (config.listens_raft(node_id), address.listens_api, config.web.metrics))
     return await _first_failure(host.strip("[]") for host, _ in listeners)
 
 

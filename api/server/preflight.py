@@ -33,7 +33,7 @@ def check_start(config: Config, node_id: str, data_dir: Path) -> str:
         if (owner.cluster, owner.node_id) != (config.cluster, node_id):
             return f"{data_dir} belongs to node {owner.node_id} of cluster {owner.cluster}, not to {node_id} of {config.cluster}"
     address = config.nodes[node_id]
-    for host, port in filter(None, (address.listens_raft, address.listens_api, config.web.metrics)):
+    for host, port in filter(None, (config.listens_raft(node_id), address.listens_api, config.web.metrics)):
         try:
             _try_binding(host.strip("[]"), port)
         except (socket.gaierror, UnicodeError) as error:
