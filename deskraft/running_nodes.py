@@ -10,12 +10,14 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
+FOLDER = ".running"
+
 
 class RunningNodes:
     """The register of node processes in one `data_dir`."""
 
     def __init__(self, data_dir: Path) -> None:
-        self._folder = data_dir / ".running"
+        self._folder = data_dir / FOLDER
 
     def open(self) -> None:
         """Have the nodes that start from now on register."""

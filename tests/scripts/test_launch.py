@@ -21,7 +21,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.cluster import cluster
 from scripts.tools.servers.proxies import certificates
-from tests.scripts.support.launch import START_SECONDS, WITHOUT_EXEC, Launch
+from tests.scripts.support.launch import START_SECONDS, Launch, with_terminal
 
 pytestmark = pytest.mark.system
 
@@ -39,7 +39,7 @@ def test_demo_stops_cleanly_and_restarts_with_its_data(launch: Launch) -> None:
 
     The data survives a restart, and the demo reports a killed node by name.
     """
-    use_sample_spaces(launch)
+    launch.use_sample_spaces()
     process = launch.start("--empty")
     launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
     (password,) = re.findall(r"Password:      (\S+)", launch.output())
@@ -83,8 +83,7 @@ def kill_node(launch: Launch, node_id: str) -> list[str]:
 
 def test_demo_follows_nodes_restarted_by_command_or_enter_and_stops_them(tmp_path: Path) -> None:
     keyboard, terminal = os.openpty()
-    use_terminal = f"os.dup2(os.open({os.ttyname(terminal)!r}, os.O_RDONLY | os.O_NOCTTY), 0)\n"
-    launch = Launch(tmp_path, cluster.patched(WITHOUT_EXEC + use_terminal))
+    launch = Launch(tmp_path, with_terminal(terminal))
     restarted = []
     try:
         demo = launch.start()
@@ -111,16 +110,9 @@ def test_demo_follows_nodes_restarted_by_command_or_enter_and_stops_them(tmp_pat
         os.close(terminal)
 
 
-def use_sample_spaces(launch: Launch) -> None:
-    path = launch.folder / "cluster.yml"
-    document = yaml.safe_load(path.read_text())
-    document["bootstrap"]["spaces"] = yaml.safe_load(SAMPLE.read_text())["bootstrap"]["spaces"]
-    path.write_text(yaml.safe_dump(document))
-
-
 def test_demo_keeps_password_and_sample_data_through_an_interrupted_start(launch: Launch) -> None:
     """The sample includes a floor plan, a closed day, guests, meetings, passes, a waitlist entry and four weeks of history."""
-    use_sample_spaces(launch)
+    launch.use_sample_spaces()
     process = launch.start()
     launch.wait_for(lambda: "adding a sample office" in launch.output())
     os.kill(process.pid, signal.SIGKILL)

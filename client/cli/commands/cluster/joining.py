@@ -31,7 +31,7 @@ class FolderError(Exception):
 
 
 class InvalidFileError(FolderError):
-    """cluster.yml or the member's join file has a mistake."""
+    """cluster.yml or the member's join file has a mistake, or its folder has another cluster's data."""
 
 
 class Written(NamedTuple):
