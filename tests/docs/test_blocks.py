@@ -186,6 +186,8 @@ def test_readme_adds_and_removes_its_node_twice_and_leaves_the_demo_as_it_was(tm
             reader.type(window, add)
             window.type(reader.own_words("until curl -fs http://127.0.0.1:8006/readyz; do sleep 0.2; done"))
             assert votes() == demo | {"n6": False}
+            status, refusal = window.type("./scripts/run cut")
+            assert status == 1 and "n6, which was added by hand" in refusal
             reader.type(window, remove)
             assert votes() == demo
             assert not list(tmp_path.glob("*/n6"))

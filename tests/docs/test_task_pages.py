@@ -7,6 +7,7 @@ import pytest
 from tests.docs.support.repository import DOCS
 
 TASK_PAGES = (
+    "tour.md",
     "operating/install.md",
     "operating/cluster.md",
     "operating/backup.md",
