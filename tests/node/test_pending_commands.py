@@ -107,6 +107,17 @@ def test_command_abandoned_while_waiting_for_retry_is_not_resent():
 
 
 @pytest.mark.parametrize("leader_id", ["n1", "n2"])
+@pytest.mark.parametrize(("still_leads", "failure"), [(True, "overloaded"), (False, "unavailable")])
+def test_refusal_for_overload_ends_with_its_leader(leader_id, still_leads, failure):
+    sender = Sender(1)
+    sender.tick(leader_id=leader_id)
+    sender.pending.on_refused(Refused([1], overloaded=True), 0.0)
+    sender.tick(leader_id=leader_id if still_leads else None)
+    sender.pending.expire(DEADLINE)
+    assert sender.pending.failed == [(1, failure)]
+
+
+@pytest.mark.parametrize("leader_id", ["n1", "n2"])
 def test_unlogged_command_fails_when_leader_reports_no_disk_space(leader_id):
     sender = Sender(1)
     sender.refusals = [Refused([1], overloaded=False, no_room=True)]
