@@ -14,7 +14,7 @@ from deskraft.client._async_client import Client
 from deskraft.client._connection_slot import ConnectionQueue
 from deskraft.client._node_selection import NodeSelection
 from deskraft.client._transport import ATTEMPT_SECONDS, Call, Transport
-from deskraft.client.errors import NoNodeAnswers, OutcomeUnknown
+from deskraft.client.errors import NoNodeAnswers, OutcomeUnknown, Refused
 from deskraft.client.models import Cluster
 from tests.client.fake import cluster, ok, problem
 from tests.client.support.virtual_network import VirtualNetwork
@@ -67,15 +67,62 @@ def caller(monkeypatch):
         runner.run(caller.transport.close())
 
 
-@pytest.mark.parametrize(("call", "kind"), [(READ, NoNodeAnswers), (WRITE, OutcomeUnknown)])
-def test_deadline_keeps_the_last_response_of_a_node_without_majority(caller, call, kind):
+@pytest.mark.parametrize("call", [READ, WRITE])
+def test_deadline_keeps_the_last_response_of_a_node_without_majority(caller, call):
     caller.node.work_seconds = 2.5
     caller.node.status = 503
     caller.node.body = UNAVAILABLE
     [error] = caller.gather(caller.transport.call(call, 10))
-    assert (type(error), error.reasons) == (kind, {caller.node.url: "no leader"})
+    assert (type(error), error.reasons) == (NoNodeAnswers, {caller.node.url: "no leader"})
+    assert ("it was not done" in str(error)) == (call is WRITE)
     assert "majority" in str(error) and "no node answers" not in str(error)
     assert not caller.avoids_node
+
+
+def refuse(node, seconds, status=503, body=UNAVAILABLE):
+    node.work_seconds, node.status, node.body = seconds, status, body
+
+
+def write_and_change(caller, deadline_seconds, after_seconds, change):
+    """Return the result of a write during which `change` is called."""
+
+    async def later():
+        await asyncio.sleep(after_seconds)
+        change()
+
+    return caller.gather(caller.transport.call(WRITE, deadline_seconds), later())[0]
+
+
+@pytest.mark.parametrize("deadline_seconds", [2.2, 5, 7.5, 10])
+@pytest.mark.parametrize(("status", "kind"), [(503, NoNodeAnswers), (429, Refused)])
+def test_write_that_every_attempt_refused_is_not_in_doubt(caller, status, kind, deadline_seconds):
+    refuse(caller.node, 2.1, status)
+    [error] = caller.gather(caller.transport.call(WRITE, deadline_seconds))
+    assert (type(error), caller.transport.is_in_doubt(WRITE)) == (kind, False)
+
+
+def test_write_is_sent_again_while_the_last_refusal_would_fit(caller):
+    refuse(caller.node, 2.1)
+    assert write_and_change(caller, 4.4, 1, lambda: refuse(caller.node, 2.1, 200)).status == 200
+
+
+def test_node_that_has_not_refused_gets_the_rest_of_the_time(caller):
+    nearest, *_ = caller.use_all_nodes(work_seconds=0.1)
+    refuse(nearest, 2.1)
+    [answer] = caller.gather(caller.transport.call(WRITE, 2.5))
+    assert answer.status == 200
+
+
+def test_one_unknown_outcome_leaves_the_doubt_and_every_attempt(caller):
+    refuse(caller.node, 2.1, body=UNAVAILABLE.replace(b"unavailable", b"outcome-unknown"))
+    error = write_and_change(caller, 5, 3, lambda: refuse(caller.node, 2.1))
+    assert (type(error), caller.node.calls) == (OutcomeUnknown, 3)
+
+
+def test_lost_answer_after_a_refusal_leaves_the_doubt(caller):
+    refuse(caller.node, 2.1)
+    error = write_and_change(caller, 5, 1, lambda: setattr(caller.node, "is_hung", True))
+    assert type(error) is OutcomeUnknown
 
 
 @pytest.mark.parametrize("deadline_seconds", [0.3, 10])
