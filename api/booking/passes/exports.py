@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from deskraft.api.booking.passes.ledger_dates import LedgerDates
-from deskraft.api.booking.passes.views import balance_view, line_for, line_view
+from deskraft.api.booking.passes.views import balance_without_debts, line_for, line_view
 from deskraft.api.core.local_time import optional_date
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.passes.model import PassAccount
@@ -35,7 +35,7 @@ def _balance_rows(state: State, accounts: Iterable[PassAccount], now_ms: int) ->
     An own-month plan's passes stand only under `plan_left`, because an import would grant them again as a pack.
     """
     for account in accounts:
-        view = balance_view(state, account, now_ms)
+        view = balance_without_debts(state, account, now_ms)
         holder = view.user.login if view.user else "", account.key.group_id, view.unit
         lots: list[Cells] = [
             (lot.amount, lot.expires_on, lot.valid_until) for lot in view.lots if not lot.valid_from

@@ -1,7 +1,11 @@
 """Bookings from a flat rate are paid by the member's next passes, and a member who is locked out pays less."""
 
+import asyncio
+
 import pytest
 
+from deskraft.api.booking.passes import views
+from deskraft.api.core.transport import pacing
 from deskraft.statemachine.booking.passes import debts
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.support.invoices import FLAT, PLAN, balances, billed, set_flat_rate
@@ -45,6 +49,25 @@ async def test_plan_after_a_flat_rate_shows_what_is_left(office):
     await office.book(7, slots=8)
     await office.go_to(9, 9)
     assert await billed(office, 0, 9) == {"alice": (40, 0)}
+
+
+async def test_list_of_balances_pauses_by_unpaid_bookings_and_its_file_reads_none(office, monkeypatch):
+    await book_unpaid(office, 3, 4, 5)
+    for user_id in office.alice_id, office.bob_id:
+        await sell(office, 1, user_id=user_id)
+    steps, unpaid_of = [], views.unpaid_of
+
+    def noted(*args):
+        steps.append("balance")
+        asyncio.get_running_loop().call_soon(steps.append, "other task")
+        return unpaid_of(*args)
+
+    monkeypatch.setattr(views, "unpaid_of", noted)
+    monkeypatch.setattr(pacing, "ROWS_A_TURN", views.ROWS_PER_BALANCE + 3)
+    assert "alice" in await (await office.node.get(f"{PASSES}?format=csv", office.admin)).text()
+    assert steps == []
+    assert [item["unpaid"] for item in (await office.get(PASSES, office.admin))["items"]] == [12, 0]
+    assert steps == ["balance", "other task"] * 2
 
 
 async def test_pack_pays_the_earliest_bookings_that_it_can_pay_in_full(office):
