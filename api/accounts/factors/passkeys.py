@@ -8,6 +8,8 @@ import asyncio
 import base64
 import hashlib
 import re
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -142,15 +144,14 @@ async def created(context: RequestContext, given: Json, challenge: bytes) -> Pas
     host, origins = _host(context), _origins(context)
 
     def verify() -> Passkey:
-        try:
-            registration = verify_registration_response(
-                credential=given, expected_challenge=challenge, expected_rp_id=host, expected_origin=origins
-            )
-        except Exception as error:
-            # Malicious CBOR or keys raise many exception types besides the library's own.
-            raise ApiError(
-                "wrong-factor", f"The passkey was not created for this request at {host}."
-            ) from error
+        check = partial(
+            verify_registration_response,
+            credential=given,
+            expected_challenge=challenge,
+            expected_rp_id=host,
+            expected_origin=origins,
+        )
+        registration = _passed(check, f"The passkey was not created for this request at {host}.")
         return Passkey(
             registration.credential_id,
             registration.credential_public_key,
@@ -187,21 +188,30 @@ async def proof_of(
     host, origins = _host(context), _origins(context)
 
     def verify() -> int:
-        try:
-            return verify_authentication_response(
-                credential=assertion.given,
-                expected_challenge=assertion.challenge.encode(),
-                expected_rp_id=host,
-                expected_origin=origins,
-                credential_public_key=passkey.public_key,
-                credential_current_sign_count=passkey.sign_count,
-                require_user_verification=alone,
-            ).new_sign_count
-        except Exception as error:
-            # Malicious CBOR or keys raise many exception types besides the library's own.
-            raise ApiError("wrong-factor") from error
+        check = partial(
+            verify_authentication_response,
+            credential=assertion.given,
+            expected_challenge=assertion.challenge.encode(),
+            expected_rp_id=host,
+            expected_origin=origins,
+            credential_public_key=passkey.public_key,
+            credential_current_sign_count=passkey.sign_count,
+            require_user_verification=alone,
+        )
+        return _passed(check).new_sign_count
 
     return FactorProof("passkey", factor_id, challenge.index, await asyncio.to_thread(verify))
+
+
+def _passed[T](check: Callable[[], T], detail: str = "") -> T:
+    """Run a check of the `webauthn` library. Raises `ApiError("wrong-factor")` if it fails.
+
+    The caller resolves the lazy import beforehand, so that a broken installation is not blamed on the passkey.
+    """
+    try:
+        return check()
+    except Exception as error:  # Malicious CBOR or keys raise many exception types besides the library's own.
+        raise ApiError("wrong-factor", detail) from error
 
 
 def _descriptors(own: UserFactors | None) -> list[Json]:

@@ -24,6 +24,7 @@ MAX_WORKBOOK_MEMORY_BYTES = 256 * 1024 * 1024
 # Time for parsing a workbook within one request. Exceeding it causes the line error workbook-too-large.
 MAX_WORKBOOK_SECONDS = 10
 _SPARE_ROWS = 200  # Extra rows allowed for titles, repeated headers and separator lines.
+_STARTED = b"\xc1"  # The child's first output, once its imports have succeeded. No msgpack value begins so.
 
 _EncodedCell = str | tuple[str, bool, str, str, int, bool]
 
@@ -61,11 +62,15 @@ class SandboxedWorkbook:
             child = subprocess.run(  # noqa: S603 - our own module
                 command, input=data, stdout=subprocess.PIPE, timeout=MAX_WORKBOOK_SECONDS, check=True
             )
-            result = msgpack.decode(child.stdout, type=_Result)
+            result = msgpack.decode(child.stdout.removeprefix(_STARTED), type=_Result)
         except subprocess.TimeoutExpired:
             detail = "the workbook takes too long to read in one request: save the sheet as CSV"
             raise LineError(1, "workbook-too-large", detail) from None
-        except subprocess.CalledProcessError, DecodeError:
+        except subprocess.CalledProcessError as error:
+            if not error.stdout.startswith(_STARTED):
+                raise  # The installation is at fault, not the file. The child has logged the cause.
+            raise sheet_too_large() from None
+        except DecodeError:
             raise sheet_too_large() from None
         if result.error is not None:
             raise LineError(*result.error)
@@ -131,6 +136,9 @@ def main() -> None:
     """Read one workbook from standard input and write the result to standard output."""
     # openpyxl would load numpy if it is installed, which doubles the start-up time.
     sys.modules["numpy"] = None  # type: ignore[assignment]
+    import openpyxl  # noqa: F401 - `Workbook` would report a failed import as a damaged file
+
+    os.write(sys.stdout.fileno(), _STARTED)
     max_rows, memory_bytes = map(int, sys.argv[1:])
     limit_memory(memory_bytes)
     try:

@@ -7,11 +7,12 @@ from dataclasses import replace
 
 import pytest
 
+from deskraft.api.accounts.factors import passkeys
 from deskraft.api.app import SERVICES
 from deskraft.api.core.transport.cors import Origins
-from tests.api.conftest import CONFIG, Node, expect_problem
+from tests.api.conftest import CONFIG, PASSWORD, Node, expect_problem
 from tests.api.identity_provider import SSO, Visitor, identity_provider
-from tests.api.support.paths import AUTH, USERS
+from tests.api.support.paths import AUTH, ME, USERS
 from tests.api.support.responses import expect_success
 from tests.api.support.second_factors import (
     PRESENT,
@@ -56,6 +57,19 @@ async def test_passkey_alone_logs_in_and_invalid_attempts_commit_nothing(node: N
         422,
         200,
     ]
+
+
+async def test_failed_import_of_the_library_is_not_blamed_on_the_passkey(node: Node, monkeypatch) -> None:
+    device, other = await enrol_passkey(node, await node.user()), await node.user("bob")
+    for name in "verify_authentication_response", "verify_registration_response":
+        monkeypatch.setattr(passkeys, name, None)
+        exec(f"lazy from not_installed import {name}", vars(passkeys))
+    assert await log_in_with_passkey(node, device.get(await passkey_challenge(node))) == 500
+    body = {"kind": "passkey", "password": PASSWORD}
+    setup = await expect_success(await node.post(f"{ME}/factor-setup", body, other))
+    passkey = Authenticator().create(setup["passkey"], PRESENT)
+    body = {"ticket": setup["ticket"], "name": "Key", "passkey": passkey}
+    await expect_problem(await node.post(f"{ME}/factors", body, other), 500, "internal")
 
 
 async def test_passkey_works_as_second_factor_and_for_step_up(node: Node) -> None:

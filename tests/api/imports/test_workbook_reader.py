@@ -131,4 +131,12 @@ sandbox.main()
 def test_child_without_memory_skips_the_interpreter_shutdown():
     command = [sys.executable, "-P", "-c", OUT_OF_MEMORY, "1", str(sandbox.MAX_WORKBOOK_MEMORY_BYTES)]
     child = subprocess.run(command, input=b"", capture_output=True, check=False)
-    assert (child.returncode, child.stdout, child.stderr) == (1, b"", b"")
+    assert (child.returncode, child.stdout, child.stderr) == (1, sandbox._STARTED, b"")
+
+
+@pytest.mark.system
+def test_broken_installation_is_not_blamed_on_the_workbook(tmp_path, monkeypatch):
+    (tmp_path / "openpyxl.py").write_text("raise OSError('damaged')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    with pytest.raises(subprocess.CalledProcessError):
+        read_table(workbook(["login"], ["ada"]))
