@@ -12,6 +12,10 @@ MTU_HINT = "A wrong MTU between the nodes lets heartbeats through, but no large 
 _REPLACE = "deskraft cluster replace {id}"
 _CERTIFICATE = "Give {id} a valid certificate for its host, from the other nodes' CA (docs/operating/install.md#who-is-refused)"
 _RELEASE = "Install the other nodes' release on {id}, and start it"
+_LOST_MAJORITY = (
+    "Start {id} with its own data directory. If that is lost, start the other nodes, because replacing a disk needs a "
+    "majority. Only if a majority of the disks is lost: deskraft cluster recover (docs/operating/runbook/lost-majority.md)"
+)
 _REFUSAL_FIXES = {
     "other-founding": (
         f"To return {{id}} to the cluster: stop it, move its data directory away, run {_REPLACE}, and start it. "
@@ -28,10 +32,12 @@ _REFUSAL_FIXES = {
 }
 
 
-def refused_nodes(survey: Survey) -> Iterator[tuple[str, str, str]]:
+def refused_nodes(survey: Survey, *, has_majority: bool) -> Iterator[tuple[str, str, str]]:
     """Yield the nodes that their peers refuse."""
     for refusal in survey.refusals:
         fix = _REFUSAL_FIXES.get(refusal.kind, "Read the log of {id}")
+        if refusal.kind == "other-disk" and not has_majority:
+            fix = _LOST_MAJORITY
         if tells_of_expiry(refusal.reason):
             fix = f"If the hosts' clocks are right, renew the certificates: {RENEWAL_PAGE}"
         yield refusal.node_id, survey.refusal_text(refusal), fix.format(id=refusal.node_id)

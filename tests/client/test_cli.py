@@ -337,7 +337,8 @@ def test_node_startup_error_is_one_line_with_exit_code_2(tmp_path: Path) -> None
     outcomes.append(_node(tmp_path, "--id", "n9"))
     password = (
         "set DESKRAFT_ADMIN_PASSWORD: it becomes the administrator's password at the first start. If the cluster "
-        "exists already, start from the folder that deskraft cluster replace n1 writes"
+        "exists already, start from the folder that deskraft cluster replace n1 writes, "
+        "or deskraft cluster recover if a majority of the disks is lost"
     )
     expected.append(("--id", "n1", password))
     outcomes.append(_node(tmp_path, "--id", "n1"))

@@ -227,6 +227,14 @@ def test_last_refusal_explains_a_stopped_node():
     assert "n3: was last refused by n1: <other-disk>" in text and "port" not in text
 
 
+@pytest.mark.parametrize(("down", "lost"), [("n3", "n3"), ("n2 n3", "n2 n3"), ("n2 n3", "n3")])
+def test_doctor_advises_replacing_a_disk_only_while_a_majority_is_up(down, lost):
+    failures = [failure(node_id, "n1", "other-disk") for node_id in lost.split()]
+    text = advice(views(3, down=down), failures)
+    has_majority = down == "n3"
+    assert ("cluster replace" in text, "cluster recover" in text) == (has_majority, not has_majority)
+
+
 def test_tunnel_that_closes_connections_to_a_stopped_node_is_no_refusal():
     assert "refused" not in advice(views(3, down="n3"), mutual("closed"))
 

@@ -288,7 +288,9 @@ def test_new_member_rejected_by_old_config_keeps_running_if_newer_uncommitted_on
         greetings.tick("n5", core.known_index, core.state.versions, 2 * REFUSED_SECONDS)
     alone = Admission()
     alone.note(behind, 0.0)
-    with pytest.raises(NoPlaceError, match="a different disk registered"):
+    with pytest.raises(
+        NoPlaceError, match=r"a different disk registered.*cluster replace.*majority.*cluster recover"
+    ):
         alone.tick("n5", core.known_index, core.state.versions, 2 * REFUSED_SECONDS)
 
 
