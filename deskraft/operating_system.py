@@ -15,6 +15,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 lazy import ctypes
+lazy import ssl
 lazy import subprocess
 lazy import tempfile
 
@@ -39,6 +40,12 @@ HOST_CA_FILES = (
     "/etc/ssl/certs/ca-certificates.crt",  # Debian, Ubuntu, Alpine and Arch
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  # Red Hat and Fedora
     "/etc/ssl/ca-bundle.pem",  # SUSE
+)
+# Where hosts keep their authorities in files named by hash, relative to the folder of their `HOST_CA_FILES` entry.
+_HASHED_CA_FOLDERS = (
+    ".",  # Debian, Ubuntu, Alpine and Arch
+    "directory-hash",  # Red Hat and Fedora
+    "certs",  # SUSE
 )
 PR_SET_PDEATHSIG = 1  # From linux/prctl.h.
 MACOS_OPEN_MAX = 10_240  # From Apple's sys/syslimits.h.
@@ -192,15 +199,27 @@ def shell_word(word: str | Path) -> str:
 
 
 def trust_host_authorities() -> None:
-    """Make this process trust the host's certificate authorities, unless a variable names others.
+    """Make this process trust the host's certificate authorities, unless SSL_CERT_DIR names others.
 
-    Some builds of Python, such as conda-forge's, read only a list in their own folder. Call this before
-    aiohttp is imported, because its import loads the authorities.
+    Some builds of Python, such as conda-forge's, read only a list of their own, and their folder of authorities
+    is empty. SSL_CERT_FILE replaces the list, so it would drop every public authority, whereas Debian's Python
+    keeps them in its folder. Call this before aiohttp is imported, because its import loads the authorities.
     """
     bundle = next(filter(os.path.isfile, HOST_CA_FILES), None)
-    if bundle is None or "SSL_CERT_FILE" in os.environ or "SSL_CERT_DIR" in os.environ:
+    if bundle is None or "SSL_CERT_DIR" in os.environ:
+        return
+    if "SSL_CERT_FILE" in os.environ:
+        folders = (Path(bundle).parent / name for name in _HASHED_CA_FOLDERS)
+        hashed = next(filter(_has_authorities, folders), None)
+        if hashed and not _has_authorities(Path(ssl.get_default_verify_paths().openssl_capath)):
+            os.environ["SSL_CERT_DIR"] = str(hashed)
         return
     os.environ["SSL_CERT_FILE"] = bundle
     os.environ["SSL_CERT_DIR"] = os.path.dirname(bundle)
     # The exporter of traces has a list of its own.
     os.environ.setdefault("OTEL_EXPORTER_OTLP_CERTIFICATE", os.environ.get("REQUESTS_CA_BUNDLE") or bundle)
+
+
+def _has_authorities(folder: Path) -> bool:
+    """Return whether OpenSSL can find a certificate in the folder, which it does only by a hashed name."""
+    return any(folder.glob("[0-9a-f]" * 8 + ".0"))

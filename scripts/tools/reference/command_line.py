@@ -26,8 +26,10 @@ VARIABLES = {
     "`bootstrap.admin.password_env` in cluster.yml can name another variable.",
     "XDG_CONFIG_HOME": "The session is stored in `deskraft/session.json` in this directory (default: `~/.config`), "
     "readable only by you.",
-    "SSL_CERT_FILE": "The certificate authorities to trust for HTTPS, as a PEM file (default: the host's).",
-    "REQUESTS_CA_BUNDLE": "The same, for a node's export of traces.",
+    "SSL_CERT_FILE": "Certificate authorities to trust besides the host's, as a PEM file.",
+    "SSL_CERT_DIR": "A folder of hashed certificates that replaces the host's. "
+    "To trust the authorities in `SSL_CERT_FILE` alone, set it to `/dev/null`.",
+    "REQUESTS_CA_BUNDLE": "The only certificate authorities to trust for a node's export of traces, as a PEM file.",
     "NO_COLOR": "If not empty, the output has no colours.",
     "COLUMNS": "The width of tables.",
 }
