@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from deskraft.api.core.problems import ApiError
 from deskraft.api.imports.directory import Directory, seats_of
-from deskraft.api.imports.plans import Ledger, Plan
-from deskraft.api.imports.reader.errors import LineError
+from deskraft.api.imports.plans import MAX_ROWS_SHOWN, Ledger, Plan
+from deskraft.api.imports.reader.errors import LineError, shortened
 from deskraft.api.imports.reader.table import Row, tidy
 from deskraft.api.imports.reader.vocabulary import key_of, keys_of, meaning
 from deskraft.api.imports.seat_namesakes import renamed_rows
@@ -122,6 +122,8 @@ def _of_space(
                 )
     if namesakes:
         ledger.warnings.append(_namesakes_warning(namesakes).view())
+    if warning := _left_out_warning([row for row, _ in rows], ids, existing):
+        ledger.warnings.append(warning.view())
     ending = _confirm_ended_desks(state, space, seats, ledger)
     renaming = _confirm_zone_moves(state, space, seats, ledger)
     return SeatsOfSpace(space.id, space.revision, tuple(seat for _, seat in seats.values()), renaming, ending)
@@ -188,6 +190,28 @@ def _namesakes_warning(rows: list[Row]) -> LineError:
     return (
         rows[0].error("seat", "seats-differ", detail, str(len(rows))).asking(_SAME_NAME, "skip", "separate")
     )
+
+
+def _left_out_warning(rows: list[Row], ids: list[str], existing: dict[str, SeatDetails]) -> LineError | None:
+    """Name the active seats that a file leaves out, if it matches some seats and adds others.
+
+    An added seat may then be one of them under a corrected name, which could be booked twice.
+    """
+    added = [row for row, seat_id in zip(rows, ids, strict=True) if seat_id not in existing]
+    listed = set(ids)
+    labels = [seat.label for seat in existing.values() if not seat.retired and seat.seat_id not in listed]
+    if not labels or len(added) in (0, len(rows)):
+        return None
+    names = ", ".join(map(shortened, labels[:MAX_ROWS_SHOWN]))
+    if len(labels) > MAX_ROWS_SHOWN:
+        names += f" … (+{len(labels) - MAX_ROWS_SHOWN})"
+    detail = (
+        f"the file adds seats, and leaves out these, which stay bookable: {names}. To rename a seat instead, "
+        "put its present name in the column Seat, and the new one in the column Label"
+    )
+    warning = LineError(added[0].line, "seats-left-out", detail)
+    warning.value = names  # The constructor would cut the list to the length of one cell.
+    return warning
 
 
 def _with_separate_namesakes(
