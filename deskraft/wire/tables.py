@@ -113,6 +113,13 @@ class CountryView(Struct, frozen=True):
     regions: list[str]
 
 
+class RegionView(Struct, frozen=True):
+    """A region of a country. `name` is usually in the local language."""
+
+    code: str
+    name: str
+
+
 class HolidayView(Struct, frozen=True):
     """A public holiday."""
 
@@ -123,11 +130,18 @@ class HolidayView(Struct, frozen=True):
 class HolidaysView(Struct, frozen=True):
     """A country's holidays in one year or, if no country was requested, the list of supported countries.
 
-    `working_days` are weekend days that are worked in exchange for a day off. `warning` is set if the country moves days off by
-    decree and no such data exists for that year.
+    `working_days` are weekend days that are worked in exchange for a day off. `warning` says what may be
+    missing: the holidays of a region, or the days off that the country moves by decree.
     """
 
     countries: list[CountryView]
     days: list[HolidayView]
     working_days: list[HolidayView] = []
     warning: str = ""
+    regions: Annotated[
+        list[RegionView],
+        Meta(description="The country's regions. Empty if all have just the nationwide holidays that year."),
+    ] = []
+    moved_days_unknown: Annotated[
+        bool, Meta(description="The country moves days off by decree, and none are known for that year.")
+    ] = False

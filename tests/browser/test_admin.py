@@ -371,6 +371,7 @@ async def choose_german_holidays(page):
     await page.get_by_role("button", name="Public holidays…").click()
     await dialog(page).locator("[name=country]").select_option("DE")
     await dialog(page).locator("[name=year]").select_option("2026")
+    await dialog(page).locator("[name=region]").select_option(label="Bayern")
     await dialog(page).get_by_role("button", name="Show").click()
 
 

@@ -102,11 +102,29 @@ async def test_holidays_offer_this_year_in_november_and_name_the_skipped_day(nod
     await page.get_by_role("button", name="Public holidays…").click()
     await expect(dialog(page).locator("[name=year]")).to_have_value("2026")
     await dialog(page).locator("[name=country]").select_option("DE")
+    await dialog(page).locator("[name=region]").select_option(label="Berlin")
     await press_in_dialog(page, "Show")
     await expect(dialog(page).locator("p.warn")).to_have_text(
         "These days are skipped, because they already have special hours: "
         "25 Dec 2026: Christmas Day (10:00–14:00)"
     )
+
+
+async def test_holidays_require_a_region_only_where_regions_differ(node, open_page):
+    page = await admin_screen(node, open_page, DAYS)
+    await page.get_by_role("button", name="Public holidays…").click()
+    region = dialog(page).locator("[name=region]")
+    await dialog(page).locator("[name=country]").select_option("PL")
+    await expect(region).to_be_hidden()
+    await dialog(page).locator("[name=country]").select_option("GB")
+    names = ["Choose a region…", "Nationwide only", "England", "Northern Ireland", "Scotland", "Wales"]
+    await expect(region.locator("option")).to_have_text(names)
+    await press_in_dialog(page, "Show")
+    await expect(region).to_be_focused()
+    await region.select_option(label="Nationwide only")
+    await press_in_dialog(page, "Show")
+    await expect(dialog(page)).to_contain_text("Christmas Day")
+    await expect(dialog(page)).not_to_contain_text("Moved days off")
 
 
 async def test_holidays_offer_next_year_in_december(node, open_page):

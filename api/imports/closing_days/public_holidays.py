@@ -11,12 +11,13 @@ from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
 
+from msgspec.structs import astuple
 lazy import holidays
 lazy from holidays.registry import COUNTRIES
 
 from deskraft.api.spaces.spaces.special_days import changed, has_own_hours, row_on
 from deskraft.statemachine.spaces.spaces.model import CLOSED, SpaceRules, SpecialDays
-from deskraft.wire.tables import CountryView
+from deskraft.wire.tables import CountryView, RegionView
 
 Holiday = tuple[date, str]
 
@@ -34,6 +35,8 @@ class HolidayYear:
     days: list[Holiday]
     working_days: list[Holiday]
     warning: str
+    regions: list[RegionView]  # Empty unless some region's holidays differ from the nationwide ones.
+    moved_days_unknown: bool
 
 
 async def holidays_of(country: str, region: str, year: int, language: str) -> HolidayYear | None:
@@ -92,15 +95,39 @@ def _found(country: str, region: str, year: int, language: str) -> HolidayYear |
         return None
     days = sorted((on, name[:200]) for on, name in calendar.items() if on.year == year)
     worked = sorted(on for on in calendar.weekend_workdays if on.year == year and on not in calendar)
-    warning = ""
-    if calendar.has_substituted_holidays and year > max(
-        getattr(calendar, "special_public_holidays", ()), default=year
-    ):
-        warning = (
+    last_known_year = max(getattr(calendar, "special_public_holidays", ()), default=year)
+    moved_days_unknown = bool(calendar.has_substituted_holidays) and year > last_known_year
+    regions = _regions_to_choose(country, year)
+    warnings = []
+    if regions and not region:
+        choices = ", ".join(
+            code if name == code else f"{code} ({name})" for code, name in map(astuple, regions)
+        )
+        warnings.append(
+            f"These are only the nationwide holidays of {country}, and those of its regions differ. "
+            f"Name a region: {choices}."
+        )
+    if moved_days_unknown:
+        warnings.append(
             f"No moved days off or working weekend days are known for {country} in {year}. "
             "Check the official calendar once it is published."
         )
-    return HolidayYear(days, [(on, _WORKING_DAY[language]) for on in worked], warning)
+    working_days = [(on, _WORKING_DAY[language]) for on in worked]
+    return HolidayYear(days, working_days, " ".join(warnings), regions, moved_days_unknown)
+
+
+@lru_cache(maxsize=64)
+def _regions_to_choose(country: str, year: int) -> list[RegionView]:
+    """Return all regions of a country if the dates of any differ from the nationwide ones, and else none."""
+    nationwide = holidays.country_holidays(country, years=year)
+    aliases = nationwide.get_subdivision_aliases()
+    if all(holidays.country_holidays(country, code, year).keys() == nationwide.keys() for code in aliases):
+        return []
+    # An alias in capitals is another code. A region without an alias has its name as its code.
+    return [
+        RegionView(code, next((name for name in names if not name.isupper()), code))
+        for code, names in aliases.items()
+    ]
 
 
 def _countries(only: str | None) -> list[CountryView]:

@@ -176,4 +176,5 @@ async def holidays(context: RequestContext, _: None) -> web.Response:
         raise parameter_error("country", _UNKNOWN)
     off = [HolidayView(on.isoformat(), name) for on, name in days.days]
     worked = [HolidayView(on.isoformat(), name) for on, name in days.working_days]
-    return json_response(HolidaysView([], off, worked, days.warning), context.index)
+    view = HolidaysView([], off, worked, days.warning, days.regions, days.moved_days_unknown)
+    return json_response(view, context.index)

@@ -195,14 +195,29 @@ async def test_holiday_import_opens_official_working_saturday(node: Node) -> Non
     assert (await node.post("/api/v1/bookings", body, token)).status == 201
 
 
+async def test_missing_region_is_warned_of_only_where_regions_differ(node: Node) -> None:
+    admin = await node.admin()
+    britain, england, poland, france = [
+        await (await node.get(f"/api/v1/admin/holidays?year=2027&country={query}", admin)).json()
+        for query in ("GB", "GB&region=ENG", "PL", "FR")
+    ]
+    assert "ENG (England)" in britain["warning"] and not britain["moved_days_unknown"]
+    assert len(england["days"]) == len(britain["days"]) + 2
+    assert england["warning"] == poland["warning"] == "" and poland["regions"] == []
+    assert {"code": "971", "name": "Guadeloupe"} in france["regions"]
+    closed = await node.post("/api/v1/admin/spaces/hq/closures", {"country": "GB", "year": 2027}, admin)
+    assert (await closed.json())["warning"] == britain["warning"]
+
+
 async def test_holiday_import_warns_if_substitute_days_off_are_unknown_for_year(node: Node) -> None:
     admin, path = await node.admin(), "/api/v1/admin/holidays"
     known, unknown, never = [
         await (await node.get(f"{path}?{query}", admin)).json()
-        for query in ("country=RU&year=2027", "country=RU&year=2090", "country=DE&year=2090")
+        for query in ("country=RU&year=2027", "country=RU&year=2090", "country=PL&year=2090")
     ]
     assert known["working_days"] == [{"date": "2027-02-20", "name": "Working day"}]
     assert "RU in 2090" in unknown["warning"] and known["warning"] == never["warning"] == ""
+    assert unknown["moved_days_unknown"] and not known["moved_days_unknown"]
     for query in ("?dry_run=true", ""):
         closed = await node.post(
             f"/api/v1/admin/spaces/hq/closures{query}", {"country": "RU", "year": 2090}, admin
