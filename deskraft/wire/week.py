@@ -80,6 +80,14 @@ class WeekDayView(Struct, frozen=True):
     ] = None
 
 
+class HeldDeskView(Struct, frozen=True):
+    """A fixed desk with its first and last local date, whether or not the holder has given days away."""
+
+    seat_id: str
+    first: str
+    last: Annotated[str | None, Meta(description="Null if the desk has no end.")]
+
+
 class MyWeekView(Struct, frozen=True):
     """The coming days on which the space is open or the member has a booking.
 
@@ -116,3 +124,6 @@ class MyWeekView(Struct, frozen=True):
     regular_days: Annotated[
         int, Meta(description="How many of the member's recent days here have their usual hours.")
     ] = 0
+    held_desks: Annotated[
+        list[HeldDeskView], Meta(description="The member's present and coming fixed desks in this space.")
+    ] = []

@@ -5,7 +5,7 @@ import pytest
 from tests.api.conftest import PASSWORD, Node
 from tests.api.support.accounts import id_of
 from tests.browser.assertions import expect
-from tests.browser.booking import open_day
+from tests.browser.booking import bar, open_day
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
@@ -94,3 +94,15 @@ async def test_user_sees_days_of_own_fixed_desk_except_days_given_up_or_booked(
     await expect(mine).to_have_count(0)
     await called(node, bob, f"/api/v1/bookings/{kept['id']}/cancel")
     await expect(mine.first).to_be_visible()
+
+
+async def test_book_suggests_the_holders_own_desk_on_a_day_that_was_given_away(node, open_page):
+    alice, date = await node.user(), "2026-12-15"  # The date lies beyond the member's week.
+    await booked(node, alice, "A2", "2026-11-22", 18)
+    fixed = {"seat_id": "B1", "user_id": await id_of(node, alice), "from": TUESDAY}
+    desk = await called(node, await node.admin(), "/api/v1/spaces/hq/assignments", fixed)
+    await called(node, alice, f"/api/v1/spaces/hq/assignments/{desk['id']}/release", {"first": date})
+    page = await own_screen(node, open_page, f"book?space=hq&date={date}&hours=10:00-12:00")
+    await expect(bar(page)).to_contain_text("B1")
+    await open_day(page, "hq", MONDAY)  # The desk is not Alice's yet.
+    await expect(bar(page)).to_contain_text("A2")

@@ -24,19 +24,21 @@ from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.endpoint import DATE, Parameter, id_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.assignments import date_text
 from deskraft.api.core.views.hidden_zones import HiddenZones
 from deskraft.api.core.views.last_days import as_known_to
 from deskraft.api.core.views.people import shown_to
 from deskraft.api.core.views.serializers import is_retired
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.choices.model import OwnChoices
+from deskraft.statemachine.booking.assignments.model import NO_END
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Hours, Space
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from deskraft.wire.typed import format_clock
-from deskraft.wire.week import MyWeekView, WeekDayView
+from deskraft.wire.week import HeldDeskView, MyWeekView, WeekDayView
 
 DAYS = 7  # The number of days in the response.
 # The dates that are searched for open days, so that a closure over the holidays is skipped.
@@ -143,8 +145,21 @@ async def week(context: RequestContext, _: None) -> web.Response:
         has_habit=habit.is_regular,
         has_colleagues=has_colleagues(state, reader.id),
         regular_days=habit.regular_days,
+        held_desks=_held_desks(state, user_id, space.id, now_ms),
     )
     return json_response(week_view, context.index)
+
+
+def _held_desks(state: State, user_id: str, space_id: str, now_ms: int) -> list[HeldDeskView]:
+    return [
+        HeldDeskView(
+            desk.seat_id,
+            date_text(desk.first_day),
+            None if desk.last_day == NO_END else date_text(desk.last_day),
+        )
+        for desk in state.assignments.of_user(user_id)
+        if desk.space_id == space_id and not state.assignments.is_over(desk, now_ms)
+    ]
 
 
 def _is_undecided(state: State, user_id: str) -> bool:

@@ -48,7 +48,9 @@ export class Member {
   /** @returns {import("./offer.js").Habits} */
   habitsOn(date) {
     const { data, isWanted } = this.week;
+    const held = data?.held_desks?.filter(({ first, last }) => first <= date && date <= (last ?? date));
     const desks = {
+      fixedSeatIds: held?.map((desk) => desk.seat_id),
       favourites: actingFor() ? [] : this.preferences?.favourites,
       usualSeatId: data?.usual_seat_id,
     };

@@ -15,6 +15,7 @@ import { bestDesk, hasFeaturesOf } from "./best_desk.js";
  * @typedef {SeatRef & import("../../lib/iso_dates.js").Span & Record<string, any>} Booking
  *
  * @typedef {object} Habits what a member usually books on a date
+ * @property {string[]} [fixedSeatIds] the member's fixed desks, which are vacant on days that were given away
  * @property {SeatRef[]} [favourites]
  * @property {string} [usualSeatId]
  * @property {string} [weekSeatId] the desk that the member's week offers
@@ -122,8 +123,8 @@ export function ownDesksOf({ bookings, day, hours }) {
 }
 
 /**
- * Return the row of the best desk that is free for these hours. The desks `wantedIds` come first, then the favourites, the
- * usual desk, the recent desks, and the desk that the member's week offers.
+ * Return the row of the best desk that is free for these hours. The desks `wantedIds` come first, then the
+ * member's fixed desk, the favourites, the usual desk, the recent desks, and the desk that the week offers.
  * @type {(situation: Situation, wantedIds: string[]) => number | undefined}
  */
 export function bestRow({ bookings, day, deskRows, habits, hours, seed }, wantedIds) {
@@ -134,13 +135,17 @@ export function bestRow({ bookings, day, deskRows, habits, hours, seed }, wanted
     places
       .filter((place) => place.space_id === day.space.id && deskRows.includes(day.rowOf.get(place.seat_id)))
       .map((place) => place.seat_id);
-  const { favourites = [], usualSeatId, weekSeatId } = habits;
+  const { fixedSeatIds = [], favourites = [], usualSeatId, weekSeatId } = habits;
   const habitIds = [...desksHere(favourites), usualSeatId, ...desksHere(bookings), weekSeatId];
   const seats = (allowed.length ? allowed : vacant).map((row) => day.rows[row].seat);
   // In place of a wanted desk, a habitual one must not win over desks that have the wanted desk's features.
   const wanted = day.space.seats.find(({ id }) => id === wantedIds.find(Boolean));
   const similarIds = wanted ? seats.filter(hasFeaturesOf(wanted)).map(({ id }) => id) : [];
-  const ids = [...wantedIds, ...habitIds.filter((id) => !similarIds.length || similarIds.includes(id))];
+  const ids = [
+    ...wantedIds,
+    ...fixedSeatIds,
+    ...habitIds.filter((id) => !similarIds.length || similarIds.includes(id)),
+  ];
   return day.rowOf.get(bestDesk(day.space, seats, ids, { seed })?.id);
 }
 
