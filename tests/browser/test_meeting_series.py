@@ -141,3 +141,20 @@ async def test_pasted_rows_become_one_guest_each(coworking):
     await page.evaluate("navigator.clipboard.writeText('anna@example.org Anna\\nVera\\ntom@example.org\\n')")
     await page.locator("dialog [name=attendee]").press("ControlOrMeta+v")
     await expect(page.locator("dialog [data-offer=guest]")).to_contain_text("Anna, Vera, tom@example.org")
+
+
+async def test_attendee_declines_as_many_dates_as_the_button_says(node, open_page):
+    office = await RoomOffice().open(node)
+    meeting = {
+        "subject": "Standup",
+        "attendees": [{"user_id": office.alice_id}],
+        "rrule": "FREQ=WEEKLY;COUNT=3",
+    }
+    first = await called(node, office.bob, "/api/v1/series", place("A1", MONDAY, 10) | meeting)
+    await called(node, office.bob, "/api/v1/series", place("A1", "2026-11-25", 10) | meeting)
+    renamed = f"{BOOKINGS}/{first['items'][-1]['booking']['id']}"
+    await expect_ok(await node.patch(f"{renamed}/attendees", {"subject": "Review"}, office.bob))
+    assert (await office.get(renamed))["series_id"] == first["id"]
+    page = await own_screen(node, open_page, "mine", language="en")
+    await answer_for(page, 0, "decline", "All dates (3)", left=1)
+    assert len((await office.get(f"{BOOKINGS}?when=upcoming"))["items"]) == 3

@@ -6,7 +6,6 @@ import { allPages, noneYet } from "../../lib/pages.js";
 import { api } from "../../lib/requests.js";
 import { isRemembered } from "../../lib/session.js";
 import { isLive, spaceOf, spaces } from "../../lib/spaces.js";
-import { clock } from "../../lib/time.js";
 
 const MAX_PAGES = 5; // Load at most 1,000 upcoming bookings; beyond that, the screen notes that the list is truncated.
 export const NEAR_MS = 24 * 3_600_000; // The check-in hint is shown only within this time before check-in opens.
@@ -79,16 +78,6 @@ export const checkInUntil = (booking) => (booking.check_in_by ? Date.parse(booki
 export const isCheckInOpen = (booking) =>
   checkInFrom(booking) <= clusterNow() && clusterNow() < checkInUntil(booking);
 
-/**
- * Return a key that the dates of one series share. Attendees cannot read the series, so its dates are recognised by
- * their organiser and title, and their time of creation or usual place.
- */
-export function seriesKey(data, booking) {
-  const isAlike = (other) =>
-    other.user_id === booking.user_id &&
-    other.subject === booking.subject &&
-    (other.created_at === booking.created_at ||
-      (other.seat_id === booking.seat_id && clock(other.starts_at) === clock(booking.starts_at)));
-  if (booking.organiser) return data.bookings.find(isAlike)?.id;
-  return data.series.get(booking.id)?.record.id ?? booking.id;
-}
+/** Return a key that the dates of one series share. Attendees cannot read the series, and get its ID with each date. */
+export const seriesKey = (data, booking) =>
+  booking.series_id ?? data.series.get(booking.id)?.record.id ?? booking.id;
