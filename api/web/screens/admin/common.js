@@ -1,10 +1,13 @@
 // Layout and navigation of the admin screens. Also re-exports their shared text, limit and change helpers.
 
 import { pageHead } from "../../lib/components.js";
+import { stillWanted } from "../../lib/dialog.js";
 import { el, fill, find, icon } from "../../lib/dom.js";
-import { t } from "../../lib/forms.js";
+import { confirmForm, t } from "../../lib/forms.js";
+import { ownFields } from "../../lib/policies.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
+import { nameOf } from "../../lib/session.js";
 import { today, zoneHere } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { showWarnings } from "../passes/parts.js";
@@ -56,9 +59,30 @@ export function todayAt(spaces, id) {
 /** Fetch all groups. */
 export const readGroups = async () => (await api.get("/api/v1/admin/groups")).items;
 
-/** Add people to a group or remove them, as `body` says. */
-export const changeMembers = (id, body) =>
-  api.post(adminPath("groups", id, "members"), body).then(showWarnings);
+/** Resolve with whether a group's limits waive passes that a space, or another group there, requires. */
+export async function hasFlatRate(id) {
+  return (await readSpaces()).some(({ space, retired }) => {
+    const own = space.group_policies.find(({ group }) => group.id === id)?.policy;
+    const policies = [space.policy, ...space.group_policies.map(({ policy }) => policy)];
+    return (
+      !retired &&
+      ownFields(own).passes_required === false &&
+      policies.some((policy) => policy.passes_required)
+    );
+  });
+}
+
+const changeMembers = (id, body) => api.post(adminPath("groups", id, "members"), body).then(showWarnings);
+
+export const addMember = (groupId, personId) => changeMembers(groupId, { add: [personId] });
+
+/** Remove a person from a group. Ask first if that ends a flat rate, because it charges the later bookings. */
+export async function removeMember({ id, name }, person) {
+  const remove = () => changeMembers(id, { remove: [person.id] });
+  if (!(await stillWanted(hasFlatRate(id)))) return remove();
+  const title = t("removeFromGroup", { login: nameOf(person), name });
+  return confirmForm(title, t("endsFlatRate"), remove, t("remove"));
+}
 
 /** Build a link button to the import page for the table type `what`. */
 export const importLink = (what, space = "", text = t("import")) =>

@@ -14,7 +14,7 @@ import { searchKey } from "../../lib/search.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { button, empty, openButton } from "../../lib/ui.js";
-import { changeMembers, frame, href } from "./common.js";
+import { addMember, frame, hasFlatRate, href, removeMember } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
 const pathOf = (id) => adminPath("groups", id);
@@ -77,7 +77,10 @@ function list(container) {
 
 /** Delete a group, after saying what its members have booked on months of its plan that will never be sold. */
 async function remove(id, name) {
-  const { items } = await api.get("/api/v1/admin/passes", { group_id: id });
+  const [{ items }, endsFlatRate] = await Promise.all([
+    api.get("/api/v1/admin/passes", { group_id: id }),
+    hasFlatRate(id),
+  ]);
   const debts = items.flatMap(({ unit, drawn_ahead: drawn, not_covered: notCovered }) =>
     drawn || notCovered ? amountText(drawn + notCovered, unit) : [],
   );
@@ -86,6 +89,7 @@ async function remove(id, name) {
     danger: true,
     content: [
       debts.length > 0 && el("p", { class: "warn", text: t("groupOwes", { amount: debts.join(", ") }) }),
+      endsFlatRate && el("p", { class: "warn", text: t("groupEndsFlatRate") }),
       el("p", { text: t("removeGroupHint", { name }) }),
     ],
     work: () => api.delete(pathOf(id)),
@@ -110,7 +114,7 @@ function group(container, id) {
         work: async (shape) => {
           const login = String(new FormData(shape).get("login")).trim();
           const who = await api.get(`/api/v1/people/${encodeURIComponent(login)}`);
-          return changeMembers(id, { add: [who.id] });
+          return addMember(id, who.id);
         },
       });
     const rows = members.map((who) =>
@@ -121,7 +125,7 @@ function group(container, id) {
             name: "remove",
             text: translate("deputies.remove"),
             primary: true,
-            act: () => changeMembers(id, { remove: [who.id] }).then(draw),
+            act: () => removeMember({ id, name }, who).then(draw),
           },
         ]),
       ]),

@@ -17,7 +17,7 @@ import { assign, assignmentActions } from "../desk/assignments.js";
 import { termsText, words } from "../mine/assignments.js";
 import { holderText, lotsText } from "../passes/parts.js";
 import { balanceActions, grant } from "../passes/staff.js";
-import { adminList, adminRow, changeMembers, href, readGroups } from "./common.js";
+import { addMember, adminList, adminRow, href, readGroups, removeMember } from "./common.js";
 
 const items = async (path) => (await api.get(`/api/v1/${path}`)).items;
 
@@ -40,12 +40,12 @@ export async function groupsCard(person, redraw) {
       title: t("person.addToGroup"),
       content: field(t("column.group"), select),
       send: t("save"),
-      work: () => changeMembers(select.value, { add: [person.id] }),
+      work: () => addMember(select.value, person.id),
     });
     await redraw();
   };
   const rows = person.groups.map(({ id, name }) => {
-    const act = () => changeMembers(id, { remove: [person.id] }).then(redraw);
+    const act = () => removeMember({ id, name }, person).then(redraw);
     return adminRow(
       {},
       el("a", { href: href("groups", { id }), text: name }),

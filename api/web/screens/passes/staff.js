@@ -69,14 +69,25 @@ export async function grant(balances, member = /** @type {any} */ (null)) {
   report(line);
 }
 
-/** Say what a change has done. `line` is its ledger entry, or nothing if the dialog was dismissed. */
+/** Say what a ledger entry has changed. Its balance is not final, because unpaid bookings take passes next. */
+function changeText(line) {
+  const name = holderText(line);
+  if (line.kind === "plan-stopped") return translate("passes.planStopped", { name });
+  if (line.kind === "corrected") {
+    const amount = `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}`;
+    return translate("passes.corrected", { name, amount });
+  }
+  const values = { name, amount: amountText(line.monthly_amount ?? line.amount, line.unit) };
+  if (line.kind === "granted")
+    return translate(line.monthly_amount ? "desk.sale.soldPlan" : "desk.sale.sold", values);
+  if (!line.valid_from) return translate("passes.planChanged", values);
+  return translate("passes.planScheduled", { ...values, date: dayText(line.valid_from) });
+}
+
+/** Report a change. `line` is its ledger entry, or nothing if the dialog was dismissed. */
 function report(line) {
   if (!line) return;
-  const name = holderText(line);
-  const amount = amountText(line.kind === "plan-changed" ? line.monthly_amount : line.balance, line.unit);
-  if (line.kind !== "plan-changed") toast(translate("passes.done", { name, amount }));
-  else if (!line.valid_from) toast(translate("passes.planChanged", { name, amount }));
-  else toast(translate("passes.planScheduled", { name, amount, date: dayText(line.valid_from) }));
+  toast(changeText(line));
   showWarnings(line);
 }
 
