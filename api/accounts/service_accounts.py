@@ -14,7 +14,7 @@ from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.api.core.views.serializers import user_view
+from deskraft.api.core.views.serializers import staff_of, user_view
 from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
 from deskraft.statemachine.accounts.users.model import Role, User
 from deskraft.statemachine.accounts.users.rules import is_blocked
@@ -60,6 +60,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
                 blocked=blocked,
                 tokens=token_views,
                 as_deputy=service.as_deputy,
+                staff_of=staff_of(state, user.id),
             )
         )
     return json_response(ServiceAccountsView(items), context.index)

@@ -101,7 +101,8 @@ async def test_forgotten_password_is_reset_by_emailed_link(node: Node, open_page
     await node.tokens("alice", NEW_PASSWORD)
     await page.keyboard.press("Escape")
     await page.goto(link)
-    await expect(page.get_by_role("alert").first).to_contain_text("This link is no longer valid")
+    await expect(page.get_by_role("alert").first).to_contain_text("wrong, used or expired")
+    await expect(page.locator("[name=code]")).to_have_value(link.partition("code=")[2])
     await expect(page.get_by_role("button", name="Send the link")).to_be_visible()
     await expect(page.locator("[name=new]")).to_have_count(0)
 

@@ -55,6 +55,15 @@ async def test_admin_adds_a_bot_that_is_no_administrator(node: Node, open_page: 
     await expect(page.get_by_text("bot: as staff")).to_be_visible()
     (bot,) = await get_items(node, "/api/v1/admin/service-accounts", alice)
     assert (bot["role"], bot["as_deputy"]) == ("user", True)
+    await expect(page.get_by_text("staff of no space")).to_be_visible()
+    await page.get_by_role("link", name="Make staff").click()
+    await page.get_by_role("button", name="Make staff").click()
+    await box.get_by_label("Berlin").check()
+    await box.locator(".main").click()
+    await expect(box).to_have_count(0)
+    await page.get_by_role("link", name="API access").click()
+    await expect(page.get_by_text("bot: as staff")).to_be_visible()
+    await expect(page.get_by_text("staff of no space")).to_have_count(0)
 
 
 async def test_end_all_sessions_revokes_api_tokens_only_if_selected(node: Node, open_page: OpenPage) -> None:

@@ -1,6 +1,6 @@
 // The admin screen for API clients: service accounts with their tokens, and the keys that sign access tokens.
 
-import { card, loadInto } from "../../lib/components.js";
+import { card, linkButton, loadInto } from "../../lib/components.js";
 import { choiceOf, controlRow, el, noteLine } from "../../lib/dom.js";
 import { check, confirmForm, exactInput, field, form, t } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
@@ -10,7 +10,7 @@ import { nearMoment } from "../../lib/time.js";
 import { button, openButton } from "../../lib/ui.js";
 import { createToken, tokenList } from "../account/tokens.js";
 import { NewUsername } from "../login/username.js";
-import { adminList, adminRow, frame } from "./common.js";
+import { adminList, adminRow, frame, href } from "./common.js";
 
 const SERVICES = "/api/v1/admin/service-accounts";
 const KEYS = "/api/v1/admin/keys";
@@ -52,6 +52,7 @@ function serviceCard(each, draw) {
       () => api.delete(`${SERVICES}/${each.id}`),
       t("remove"),
     );
+  const isIdleBot = each.as_deputy && each.staff_of?.length === 0;
   const notes = [
     each.description,
     each.role === "admin" && translate("account.admin"),
@@ -62,8 +63,10 @@ function serviceCard(each, draw) {
     `service-${each.id}`,
     each.login,
     noteLine(notes.filter(Boolean).join(" · ")),
+    isIdleBot && el("p", { class: "warn", text: t("programs.noStaff") }),
     tokenList(each.tokens, owner),
     controlRow(
+      isIdleBot && linkButton(t("makeStaff"), href("people", { id: each.id })),
       button(translate("tokens.new"), () => createToken(owner), "quiet"),
       button(t("remove"), () => remove().then(draw), "quiet"),
     ),

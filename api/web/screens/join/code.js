@@ -9,9 +9,10 @@ import { formCard } from "../account/password.js";
 
 /**
  * Build the card for the screen `path`, whose link has the code as `parameter`. A whole link is accepted too.
+ * `refused` is a code that did not work, which stays in the field so that the user can correct it.
  */
-export function codeCard(path, parameter) {
-  const code = exactInput(parameter);
+export function codeCard(path, parameter, refused = "") {
+  const code = exactInput(parameter, { value: refused });
   const hint = quietLine(translate(`${path}.byCodeHint`));
   return formCard(
     "by-code",

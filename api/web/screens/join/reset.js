@@ -33,22 +33,22 @@ function resetRequestCard() {
 /**
  * Build the forms that request a reset email and take its code, or an explanation if there is no such email.
  */
-async function offerLink() {
+async function offerLink(refusedCode = "") {
   const options = await authOptions();
   const instead = options.passwords ? "reset.noMail" : "reset.noPasswords";
   return options.password_by_mail
-    ? [resetRequestCard(), codeCard("reset", "code")]
+    ? [resetRequestCard(), codeCard("reset", "code", refusedCode)]
     : card("reset", translate("app.forgot"), el("p", { text: translate(instead) }));
 }
 
-/** Build the notice about a link that is no longer valid, and the way to get another. */
-const offerAnother = async (problem) =>
-  stack(el("p", { class: "bad", role: "alert", text: problemText(problem) }), await offerLink());
+/** Build the notice about a refused link or code, and the ways to correct it or get another. */
+const offerAnother = async (problem, code) =>
+  stack(el("p", { class: "bad", role: "alert", text: problemText(problem) }), await offerLink(code));
 
 /** Build the form for the new password, unless the link is known to be dead. */
 async function openLink(code, body) {
   const problem = await api.post(`${PATH}/check`, { code }, { signed: false }).catch((error) => error);
-  return problem.code === "reset-ended" ? offerAnother(problem) : chooseCard(code, body);
+  return problem.code === "reset-ended" ? offerAnother(problem, code) : chooseCard(code, body);
 }
 
 function chooseCard(code, body) {
@@ -63,7 +63,7 @@ function chooseCard(code, body) {
         await api.post(`${PATH}/confirm`, { code, new_password: password.value() }, { signed: false });
       } catch (problem) {
         if (problem.code !== "reset-ended") throw problem;
-        fill(body, await offerAnother(problem));
+        fill(body, await offerAnother(problem, code));
         return;
       }
       go("book");
@@ -81,6 +81,6 @@ export default {
   show(container, { code = "" }) {
     const body = el("div", { class: "panels" });
     container.append(el("h1", { text: translate("account.newPassword") }), body);
-    loadInto(body, code ? () => openLink(code, body) : offerLink);
+    loadInto(body, () => (code ? openLink(code, body) : offerLink()));
   },
 };
