@@ -48,13 +48,24 @@ async def test_staff_manages_series_and_waitlist_of_user(node: Node, open_page: 
     assert await booked_seats(node, alice) == [("A2", "cancelled")] * 4
 
 
-async def test_staff_approves_whole_series_in_one_action(node: Node, open_page: OpenPage) -> None:
+async def test_staff_approves_the_listed_dates_of_a_series(node: Node, open_page: OpenPage) -> None:
     await require_approval(node)
     alice = await node.user()
-    await called(node, alice, "/api/v1/series", place("A1", MONDAY, 10) | {"rrule": "FREQ=WEEKLY;COUNT=3"})
+    body = place("A1", MONDAY, 10) | {"rrule": "FREQ=WEEKLY;COUNT=3"}
+    last = (await called(node, alice, "/api/v1/series", body))["items"][-1]["booking"]
     page = await open_desk(node, open_page, language="en")
     await expect(page.locator("[data-request]")).to_have_count(3)
     await row_action(page.locator("[data-request]").first, "approveSeries")
+    await expect(page.locator("dialog li")).to_contain_text(["10:00–11:00"] * 3)
+    await assert_accessible(page)
+    await called(node, alice, f"/api/v1/bookings/{last['id']}/move", {"slots": 9})
+    await expect(page.locator("[data-request]").last).to_contain_text("10:00–19:00")
+    await submit_dialog(page)
+    await expect(page.locator("#toasts .toast.bad")).to_be_visible()
+    assert await booked_seats(node, alice) == [("A1", "requested")] * 3
+    await row_action(page.locator("[data-request]").first, "approveSeries")
+    await expect(page.locator("dialog li").last).to_contain_text("10:00–19:00")
+    await submit_dialog(page)
     await expect(page.locator("[data-request]")).to_have_count(0)
     assert await booked_seats(node, alice) == [("A1", "confirmed")] * 3
 

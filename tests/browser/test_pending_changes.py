@@ -2,14 +2,12 @@
 
 import pytest
 
-from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.paths import BOOKINGS, HQ, WAITLIST
 from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import row_action
 from tests.browser.support.front_desk import booked_seats, open_desk
-
-WAITLIST = "/api/v1/waitlist"
 
 
 async def b1_needs_approval(node):
@@ -44,6 +42,19 @@ async def test_answer_to_a_request_that_has_changed_shows_its_new_state(node, op
     await page.locator("[data-request] .main").click()
     await expect(page.locator("[data-request]")).to_have_count(0)
     assert await booked_seats(node, alice) == [("B1", "confirmed")]
+
+
+async def test_approval_of_an_overlapping_change_names_its_whole_time(node, open_page):
+    await b1_needs_approval(node)
+    alice = await node.user()
+    path = f"{BOOKINGS}/{(await booked(node, alice, 'B1', MONDAY, 13, 2))['id']}"
+    await called(node, await node.admin(), f"{path}/approve", {})
+    await called(node, alice, f"{path}/move", {"starts_at": f"{MONDAY}T12:00:00+03:00"})
+    page = await open_desk(node, open_page, language="en")
+    await page.locator(".desk-grid [data-desk-state=requested]").click()
+    await expect(page.locator("dialog[open]")).to_contain_text("B1 · 12:00–14:00")
+    await page.locator("dialog[open]").get_by_role("button", name="Approve", exact=True).click()
+    await expect(page.locator(".toast.ok")).to_contain_text("12:00–14:00")
 
 
 @pytest.mark.parametrize(("hour", "actions"), [(10, ["Check in", "Note"]), (14, ["Note"])])

@@ -7,6 +7,9 @@ within the guard's second. The line is uneven. After each step:
 - at most one booking has changed, and in the way that the chosen button and the text beside it said;
 - it has changed if the button stayed as it was until the first press.
 
+A second walk frees a seat that pauses a wait, in each way that these screens have. The member gets the
+awaited desk only after an answer that keeps the wait, and no Undo then leaves two desks.
+
 DESKRAFT_TEST_SEED selects other walks.
 """
 
@@ -21,10 +24,11 @@ from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import PASSWORD
 from tests.api.support.accounts import create_clerk
 from tests.api.support.responses import expect_ok
-from tests.browser.booking import bar
+from tests.browser.booking import bar, start_chip
 from tests.browser.finger import Finger, at_rest
-from tests.browser.owners import MONDAY, called, place, set_clock
-from tests.browser.pages import goto_as, skip_random_delays
+from tests.browser.owners import MONDAY, TUESDAY, called, place, set_clock
+from tests.browser.pages import goto_as, row_action, skip_random_delays
+from tests.browser.support.waits import desks_of, entries_of, free, pause_wait
 
 SHORT_WALK = (0, 4)  # The number of a walk, and its steps.
 LONG_WALKS = [pytest.param(number, 24, marks=pytest.mark.nightly) for number in range(1, 3)]
@@ -153,6 +157,19 @@ class FrontDesk(Screen):
         await self.remove_first("requested", "approve")
 
 
+class ChangedRequests(FrontDesk):
+    """The front desk, at which the chosen request gets another desk while its row stays in place."""
+
+    buttons = "[data-request] [data-act=approve]"
+
+    async def disturb(self, choice):
+        used = {booking.seat for booking in (await self.stored()).values()}
+        requests = await self.having("requested", "alice")
+        booking_id = next(key for key, booking in requests.items() if booking.seat in choice.subject)
+        seat = self.rng.choice([desk for desk in DESKS if desk not in used])
+        await called(self.node, self.alice, f"/api/v1/bookings/{booking_id}/move", {"seat_id": seat})
+
+
 async def add_space(node, admin, policy):
     hours = {"timezone": "Europe/Moscow", "opens": "08:00", "closes": "22:00", "slot_minutes": 60}
     space = {"id": "river", "name": "River", "seats": [{"id": seat} for seat in DESKS], **hours}
@@ -169,13 +186,13 @@ async def make_line_uneven(page, rng):
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("kind", [Book, MyBookings, FrontDesk])
+@pytest.mark.parametrize("kind", [Book, MyBookings, FrontDesk, ChangedRequests])
 @pytest.mark.parametrize(("number", "length"), [SHORT_WALK, *LONG_WALKS])
 async def test_page_stores_what_stood_under_the_finger(node, open_page, kind, number, length):
     rng = random.Random(f"{seed_of_run()} {number}")
     node.replica.set_clock(f"{MONDAY}T09:50:00+03:00")
     admin = await node.admin()
-    await add_space(node, admin, {"approval_minutes": 600} if kind is FrontDesk else {})
+    await add_space(node, admin, {"approval_minutes": 600} if issubclass(kind, FrontDesk) else {})
     await create_clerk(node, "river")
     screen = kind(node, admin, await node.user("alice"), rng)
     page = await open_page("about:blank", device=screen.device)
@@ -215,3 +232,60 @@ async def test_page_stores_what_stood_under_the_finger(node, open_page, kind, nu
             assert booking.seat in choice.subject and f"{booking.hour}:00–" in choice.subject, booking
         if await page.locator("dialog[open], :popover-open").count():
             await page.keyboard.press("Escape")
+
+
+async def cancel_in_row(page, booking):
+    await row_action(page.locator(f"[data-booking='{booking['id']}']"), "cancel")
+
+
+async def cancel_with_reason(page, booking):
+    await cancel_in_row(page, booking)
+    await page.locator("dialog form .danger").click()
+
+
+async def move_in_dialog(page, booking):
+    await row_action(page.locator(f"[data-booking='{booking['id']}']"), "move")
+    await start_chip(page.locator("dialog"), "14:00").check()
+    await page.locator("dialog footer .main").click()
+
+
+WAYS_TO_FREE = {
+    "member": ("alice", "mine", [cancel_in_row, move_in_dialog]),
+    "front desk": ("clerk", f"desk?space=hq&as=list&date={TUESDAY}", [cancel_with_reason, move_in_dialog]),
+}
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("who", WAYS_TO_FREE)
+async def test_freed_seat_resumes_a_wait_only_on_request(node, open_page, who):
+    login, route, ways = WAYS_TO_FREE[who]
+    alice = await node.user("alice")
+    await create_clerk(node)
+    page = await open_page("about:blank")
+    await Finger.on(page)
+    await set_clock(page, node)
+    await goto_as(page, str(node.client.make_url(f"/#/{route}")), login, PASSWORD)
+    await skip_random_delays(page)
+    steps = list(itertools.product(ways, ["keep waiting", "leave the waitlist"]))
+    random.Random(seed_of_run()).shuffle(steps)
+
+    for way, answer in steps:
+        print(way.__name__, answer)
+        booking = await pause_wait(node, alice)
+        await at_rest(page)
+        await way(page, booking)
+        await at_rest(page)
+        assert await desks_of(node, alice) == [("A2", 10)], "a desk has changed before the question"
+        await page.get_by_role("button", name=answer).click()
+        await at_rest(page)
+        is_kept = answer == "keep waiting"
+        assert await page.locator(UNDO).count() == (not is_kept)
+        if not is_kept:
+            await page.locator(UNDO).click()
+            await at_rest(page)
+        morning = [seat for seat, hour in await desks_of(node, alice) if hour == 10]
+        assert morning == ["A1" if is_kept else "A2"]
+        assert not await entries_of(node, alice)
+        for left in (await expect_ok(await node.get("/api/v1/bookings", alice)))["items"]:
+            if left["status"] == "confirmed":
+                await free(node, left)

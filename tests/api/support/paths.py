@@ -26,6 +26,7 @@ VISIBILITY = "/api/v1/me/visibility"
 WEEK = "/api/v1/me/week"
 
 BOOKINGS = "/api/v1/bookings"
+WAITLIST = "/api/v1/waitlist"
 SERIES = "/api/v1/series"
 REQUESTS = "/api/v1/spaces/hq/requests"
 FRONT_DESK_DAY = "/api/v1/spaces/hq/day?date=2026-12-01"

@@ -6,7 +6,7 @@ import { awaitOutcome, resumeUnanswered, sendBooking, unanswered } from "../outc
 import { bookRoom } from "../rooms/booking.js";
 import { stopActing } from "./acting_line.js";
 import { Member } from "./member.js";
-import { joinWaitlist, moveOffer, ownView } from "./own_booking.js";
+import { joinWaitlist, moveOffer, ownView, sendMove } from "./own_booking.js";
 import { seriesView, showRefusal, showResponse } from "./results.js";
 import { ticketView } from "./ticket.js";
 
@@ -20,6 +20,7 @@ export default {
   previewSeries,
   resumeUnanswered,
   sendBooking,
+  sendMove,
   seriesView,
   showRefusal,
   showResponse,

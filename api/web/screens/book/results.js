@@ -13,15 +13,18 @@ import { Choice } from "./choice.js";
 import { whatOf } from "./labels.js";
 import { whenOf } from "./sentences.js";
 
-/** Show a successful response. `answer` is the booking or series; after a move, `moved` is the booking's previous state. */
-export function showResponse(state, feed, answer, { moved, isHere }) {
+/**
+ * Show a successful response. `answer` is the booking or series. After a move, `moving` is the booking's
+ * previous state, and `isWaitKept` says that the move has resumed a wait.
+ */
+export function showResponse(state, feed, answer, { moving: moved, isWaitKept, isHere }) {
   if (answer.items) {
     for (const { booking } of answer.items) if (booking) feed.add(booking);
     state.showResult({ mode: "series", id: answer.id, items: answer.items });
     return;
   }
   feed.add(answer, moved);
-  state.showResult({ mode: "done", booking: answer, moved, isHere });
+  state.showResult({ mode: "done", booking: answer, moved, isWaitKept, isHere });
 }
 
 /** Build the action bar's view of the dates of a series. */
@@ -74,7 +77,7 @@ function refusedLine(state, item) {
 async function cancelSeries({ close, feed, state }, { id, items }) {
   const closeIfShown = state.untilNextTap(close);
   if (!(await confirmExpired(items.flatMap((item) => item.booking ?? [])))) return;
-  for (const booking of await undoSeries(id)) feed.remove(booking);
+  for (const booking of await undoSeries({ id, items })) feed.remove(booking);
   closeIfShown();
 }
 

@@ -16,7 +16,7 @@ import { bestRow, isDesk, offerFor, openingHours, ownSeats } from "./offer.js";
 /**
  * @typedef {{ mode: "none", reason: "loading" | "no-desks" | "no-match" | "day-over" | "closed" }} NoOffer
  * @typedef {{ mode: "pending", place: Place, moving?: Booking, text: string }} OpenRequest
- * @typedef {{ mode: "done", booking: Booking, moved?: Booking, isHere?: boolean }} Ticket
+ * @typedef {{ mode: "done", booking: Booking, moved?: Booking, isWaitKept?: boolean, isHere?: boolean }} Ticket
  * @typedef {{ mode: "series", items: Record<string, any>[], id?: string }} SeriesResult a refused series has no ID
  * @typedef {NoOffer | DeskOffer | FullOffer | OwnOffer | OpenRequest | Ticket | SeriesResult} Offer
  *

@@ -14,7 +14,7 @@ import { Plan } from "./plan.js";
 import { whenOf } from "./sentences.js";
 
 /** Build the ticket. After a move, `moved` is the booking's previous state. `isHere` means that it began at once. */
-export function ticketView({ booking, moved, isHere }, context) {
+export function ticketView({ booking, moved, isWaitKept, isHere }, context) {
   const { close, member, state } = context;
   const space = spaceOf(booking.space_id);
   const seat = space.seats.find(({ id }) => id === booking.seat_id);
@@ -30,7 +30,12 @@ export function ticketView({ booking, moved, isHere }, context) {
     features && fact("seat", features, details),
     next && el("p", { class: booking.check_in_by ? "warn" : "quiet" }, withTimes(next)),
     planOf(state.day, booking),
-    el("footer", {}, wayBack(context, booking, moved), button(translate("book.finish"), close, "main")),
+    el(
+      "footer",
+      {},
+      !isWaitKept && wayBack(context, booking, moved),
+      button(translate("book.finish"), close, "main"),
+    ),
   ];
   return { nodes, spoken: [heading.textContent, when, space.name, next].filter(Boolean).join(". ") };
 }

@@ -17,6 +17,7 @@ import { dateOf, dayName, hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
 import { otherSeatNote } from "../mine/labels.js";
 import { extendSeries, sendSeries } from "../mine/series.js";
+import { giveUpSeats } from "../mine/waits.js";
 import { personPicker } from "./person_picker.js";
 import { placeFields } from "./place_fields.js";
 
@@ -102,14 +103,10 @@ function seriesRow(plans, { id, rrule }, ahead) {
     });
   };
   const cancel = async () => {
-    if (
-      await confirmDialog(detail, {
-        danger: true,
-        title: words("cancelSeries"),
-        confirm: words("cancelSeries"),
-      })
-    )
-      toast(words("cancelled", { count: (await api.post(seriesPath(id, "cancel"), {})).cancelled.length }));
+    const title = words("cancelSeries");
+    if (!(await confirmDialog(detail, { danger: true, title, confirm: title }))) return;
+    const { cancelled } = await giveUpSeats(ahead, () => api.post(seriesPath(id, "cancel"), {}));
+    toast(words("cancelled", { count: cancelled.length }));
   };
   const actions = [
     action(plans, "change", change),

@@ -16,7 +16,7 @@ import { scopeBody, scopesOf } from "../rooms/scope.js";
 import { cancellationText } from "../rooms/unmailed.js";
 import { seriesKey } from "./data.js";
 import { briefName, otherSeatNote, placedText, placeName, slotsOf } from "./labels.js";
-import { offerToLeave } from "./waits.js";
+import { giveUpSeats } from "./waits.js";
 
 /** Run a button's action, then reload the list even if the request was rejected. */
 export const act = (view, work) => work().finally(view.reload);
@@ -110,8 +110,8 @@ export async function cancelBooking(view, booking) {
   } else if (!(await confirmCancel(booking))) return;
   if (scope === "one") await cancelOne(view, booking);
   else if (scope && (await confirmExpired(datesInScope(view, booking, scope)))) {
-    await offerToLeave(datesInScope(view, booking, scope), view.data.waiting);
-    await cancelRest(view, series, scopeBody(series?.earlier ? scope : "rest", booking));
+    const send = () => cancelRest(view, series, scopeBody(series?.earlier ? scope : "rest", booking));
+    await giveUpSeats(datesInScope(view, booking, scope), send, { entries: view.data.waiting });
   }
 }
 
@@ -126,13 +126,15 @@ const promptForScope = (title, text, scopes) =>
   ]);
 
 /**
- * Cancel one booking. `entries` are its owner's waitlist entries, if the screen has them all. If the cluster
- * does not answer, the error names the booking, because the user may have moved on.
+ * Cancel one booking, and resolve with {cancelled, isWaitKept}. `entries` are its owner's waitlist entries, if
+ * the screen has them all. If the cluster does not answer, the error names the booking, because the user may
+ * have moved on.
  */
 export async function sendCancel(booking, entries = /** @type {any} */ (undefined)) {
-  await offerToLeave([booking], entries);
+  const path = bookingPath(booking.id, "cancel");
+  const send = async (isWaitKept) => ({ cancelled: await api.post(path, {}), isWaitKept });
   try {
-    return await api.post(bookingPath(booking.id, "cancel"), {});
+    return await giveUpSeats([booking], send, { entries });
   } catch (problem) {
     if (problem.status === 503) problem.subject = translate("mine.cancelling", { what: placeName(booking) });
     throw problem;
@@ -143,9 +145,9 @@ function cancelOne(view, booking) {
   return act(view, async () => {
     const refund = await confirmRefund(booking);
     if (refund === null) return;
-    const body = await sendCancel(booking, view.data.waiting);
-    toast(`${translate("mine.cancelled", { what: briefName(body) })} ${refund}`.trim(), {
-      actions: booking.seat_unavailable ? [] : [undoOf(body, view.reload)],
+    const { cancelled, isWaitKept } = await sendCancel(booking, view.data.waiting);
+    toast(`${translate("mine.cancelled", { what: briefName(cancelled) })} ${refund}`.trim(), {
+      actions: booking.seat_unavailable || isWaitKept ? [] : [undoOf(cancelled, view.reload)],
     });
   });
 }
@@ -178,7 +180,9 @@ export function undoOf(
 
 export async function decline(view, booking) {
   const { length: count } = view.data.bookings.filter(
-    (other) => seriesKey(view.data, other) === seriesKey(view.data, booking),
+    (other) =>
+      seriesKey(view.data, other) === seriesKey(view.data, booking) &&
+      Date.parse(other.ends_at) > clusterNow(),
   );
   /** @type {any} */
   const scope =
@@ -211,9 +215,11 @@ export function reportCancelled({ cancelled, kept: { length: kept } }) {
   );
 }
 
-/** Cancel the series that were just booked, and resolve with their cancelled bookings. */
-export async function undoSeries(...ids) {
-  const answers = await Promise.all(ids.map((id) => api.post(seriesPath(id, "cancel"), {})));
+/** Cancel the series that were just booked, each as {id, items}, and resolve with their cancelled bookings. */
+export async function undoSeries(...series) {
+  const bookings = series.flatMap(({ items }) => items.flatMap((item) => item.booking ?? []));
+  const send = () => Promise.all(series.map(({ id }) => api.post(seriesPath(id, "cancel"), {})));
+  const answers = await giveUpSeats(bookings, send);
   const cancelled = answers.flatMap((answer) => answer.cancelled);
   reportCancelled({ cancelled, kept: answers.flatMap((answer) => answer.kept) });
   return cancelled;

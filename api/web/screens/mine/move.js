@@ -38,6 +38,7 @@ import { undoOf } from "./actions.js";
 import { briefName, placedText, placeName, slotsOf } from "./labels.js";
 import { sendSeries } from "./series.js";
 import { mayMove, mayMoveBack, policyAt } from "./terms.js";
+import { giveUpSeats } from "./waits.js";
 
 /**
  * Open the move dialog. `done` is called after the booking has moved, or if it turns out to have changed meanwhile.
@@ -250,6 +251,17 @@ function drawSummary(form) {
   );
 }
 
+/** Move a booking as it was displayed to `place`, and resolve with {moved, isWaitKept}. */
+function sendMove(booking, place) {
+  const { seat_id, starts_at, slots } = place;
+  const path = bookingPath(booking.id, "move");
+  const send = async (isWaitKept) => ({
+    moved: await sendBooking(path, { seat_id, starts_at, slots }, place, { etag: `"${booking.revision}"` }),
+    isWaitKept,
+  });
+  return giveUpSeats([booking], send, { verb: "move", keeps: [place] });
+}
+
 /** Submit the move, and return whether the dialog should close. */
 async function move(form) {
   const { booking, done } = form;
@@ -259,14 +271,9 @@ async function move(form) {
     return false;
   try {
     if (isRepeated(form)) return await moveSeries(form, { ...booking, ...place }, form.scope.read());
-    const body = await sendBooking(
-      bookingPath(booking.id, "move"),
-      { seat_id: place.seat_id, starts_at: place.starts_at, slots: place.slots },
-      place,
-      { etag: `"${booking.revision}"` },
-    );
+    const { moved: body, isWaitKept } = await sendMove(booking, place);
     // Undo is a second move, which would charge again for the passes that have expired.
-    const isUndoable = slotsOf(booking) > 0 && !form.losesPasses && mayMoveBack(body, booking);
+    const isUndoable = !isWaitKept && slotsOf(booking) > 0 && !form.losesPasses && mayMoveBack(body, booking);
     const actions = isUndoable ? [undoOfMove(booking, body, done)] : [];
     if (form.series && !roomOf(booking))
       actions.push({
@@ -318,8 +325,6 @@ async function moveSeries({ booking, series, done }, moved, scope) {
 
 /** Return the Undo action that restores a booking's seat, start and number of slots. `moved` is the booking's current state. */
 function undoOfMove(before, moved, done) {
-  const place = { seat_id: before.seat_id, starts_at: before.starts_at, slots: slotsOf(before) };
-  const send = () =>
-    sendBooking(bookingPath(before.id, "move"), place, before, { etag: `"${moved.revision}"` });
+  const send = async () => (await sendMove(moved, { ...before, slots: slotsOf(before) })).moved;
   return undoOf(before, done, "mine.movedBack", send);
 }

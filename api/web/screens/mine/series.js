@@ -8,17 +8,18 @@ import { field, form } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
 import { api, seriesPath } from "../../lib/requests.js";
-import { labelOf, spaceOf } from "../../lib/spaces.js";
+import { isLive, labelOf, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
 import { dateRefusalText, toast } from "../../lib/ui.js";
 import { sendBooking } from "../outcome/index.js";
 import { seriesReport } from "../outcome/notices.js";
 import { costLine } from "../passes/cost.js";
 import { slotsOf } from "./labels.js";
+import { giveUpSeats } from "./waits.js";
 
 const HALF_YEAR = 182; // The default extension, in days.
 
-/** Build one date's row. `exception()` returns the request's entry for the date, or null if it needs none. */
+/** Build one date's row. `chosen()` returns the seat and time that the date gets, or nothing if it is skipped. */
 function dateRow(item, before, spaceId) {
   const name = (place) => `${labelOf(spaceId, place.seat_id)} · ${hoursName(place.starts_at, place.ends_at)}`;
   const isFree = item.code === "ok";
@@ -43,17 +44,13 @@ function dateRow(item, before, spaceId) {
       el("small", { text: select ? reason() : `${before?.code === item.code ? "" : reason()} ${without}.` }),
     select,
   );
-  const exception = () => {
-    const place = select && item.alternatives[select.value];
-    return place ? { date: item.date, seat_id: place.seat_id, starts_at: place.starts_at } : null;
-  };
-  return { node, exception };
+  return { node, item, chosen: () => (isFree ? item : select && item.alternatives[select.value]) };
 }
 
 /**
- * Show the dates that a POST of `body` to `path` would book or move. Resolve with the `exceptions` that the user chose
- * and the `place` of the first date, or with null if the user goes back. `isChosen()` says whether the user still wants
- * this series when its dates arrive.
+ * Show the dates that a POST of `body` to `path` would book or move. Resolve with the `exceptions` that the
+ * user chose, the `place` of the first date and the `newPlaces` by booking ID, or with null if the user goes
+ * back. `isChosen()` says whether the user still wants this series when its dates arrive.
  */
 export async function previewSeries(path, body, spaceId, isChosen) {
   const { items, attendees = [], subject } = await stillWanted(api.post(`${path}/preview`, body));
@@ -81,8 +78,12 @@ export async function previewSeries(path, body, spaceId, isChosen) {
   list.querySelector("[data-state=taken]")?.scrollIntoView({ block: "nearest" });
   if (!(await answer)) return null;
   const { seat_id, starts_at, ends_at } = items.find(({ code }) => code === "ok") ?? items[0];
-  const exceptions = rows.map((row) => row.exception()).filter(Boolean);
-  return { exceptions, place: { space_id: spaceId, seat_id, starts_at, ends_at } };
+  const dates = rows.map(({ item, chosen }) => ({ item, place: chosen() })).filter(({ place }) => place);
+  const exceptions = dates
+    .filter(({ item, place }) => place !== item)
+    .map(({ item, place }) => ({ date: item.date, seat_id: place.seat_id, starts_at: place.starts_at }));
+  const newPlaces = new Map(dates.map(({ item, place }) => [item.booking_id, place]));
+  return { exceptions, newPlaces, place: { space_id: spaceId, seat_id, starts_at, ends_at } };
 }
 
 /**
@@ -91,10 +92,14 @@ export async function previewSeries(path, body, spaceId, isChosen) {
  */
 export async function sendSeries(path, body, spaceId) {
   const box = findAll(document, "dialog[open]").at(-1);
+  const isMove = path.endsWith("/move");
+  const dates = isMove ? (await api.get(path.replace(/\/move$/, ""))).items.filter(isLive) : [];
   const preview = await previewSeries(path, body, spaceId, () => !box || box.isConnected);
   if (!preview) return null;
-  const answer = await sendBooking(path, { ...body, exceptions: preview.exceptions }, preview.place);
-  const { text, kind } = seriesReport(answer, path.endsWith("/move") ? "moved" : "booked");
+  const send = () => sendBooking(path, { ...body, exceptions: preview.exceptions }, preview.place);
+  const keeps = dates.map((booking) => preview.newPlaces.get(booking.id) ?? booking);
+  const answer = await giveUpSeats(dates, send, { verb: "move", keeps });
+  const { text, kind } = seriesReport(answer, isMove ? "moved" : "booked");
   toast(text, { kind });
   return answer;
 }

@@ -15,6 +15,7 @@ import { api } from "../../lib/requests.js";
 import { Dismissed, hasLapsed, onReturn, onUser, UNANSWERED, user } from "../../lib/session.js";
 import { busy } from "../../lib/ui.js";
 import { activePlace } from "../../lib/unconfirmed.js";
+import { reportPaused } from "../mine/waits.js";
 import { clearFailures, showOutcome, showPending, waitText } from "./notices.js";
 import { withOwnBooking } from "./own_seat.js";
 import { readOutcome } from "./standing.js";
@@ -99,6 +100,7 @@ class Delivery {
       const isOwn = user()?.id === this.request.userId;
       store(stored().filter((request) => request.key !== key));
       if (isOwn) this.report(outcome);
+      if (isOwn && outcome.answer) busy(null, () => reportPaused(outcome.answer));
     } finally {
       this.sender?.reject(new Dismissed());
       deliveries.delete(key);

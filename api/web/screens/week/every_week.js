@@ -140,7 +140,7 @@ async function bookPlans(week, plans, until) {
   const booked = (await Promise.all(plans.map(book))).filter(Boolean);
   if (!booked.length) return;
   const { text, kind } = seriesReport({ items: booked.flatMap((series) => series.items) }, "booked");
-  const undo = () => week.change(() => undoSeries(...booked.map((series) => series.id)));
+  const undo = () => week.change(() => undoSeries(...booked));
   toast(text, { kind, undo });
 }
 

@@ -1,0 +1,141 @@
+"""Browser tests of a booking that pauses a wait. test_press_property.py frees such a seat in the lists."""
+
+import pytest
+
+from tests.api.support.paths import WAITLIST
+from tests.api.support.responses import expect_ok
+from tests.browser.assertions import expect
+from tests.browser.booking import bar, start_chip
+from tests.browser.owners import TUESDAY, booked, called, own_screen, place
+from tests.browser.pages import accept_dates, row_action
+from tests.browser.support.dialogs import dialog, expect_no_dialog, press_in_dialog
+from tests.browser.support.offices import require_passes
+from tests.browser.support.waits import desks_of, entries_of, free, pause_wait, wait_for_a1
+
+SERIES = "/api/v1/series"
+
+
+async def refuse(route):
+    problem = {"type": "urn:deskraft:problem:seat-taken", "code": "seat-taken", "status": 409}
+    await route.fulfill(status=409, json=problem, content_type="application/problem+json")
+
+
+async def choose_start(page, booking, time):
+    await row_action(page.locator(f"[data-booking='{booking['id']}']"), "move")
+    await start_chip(dialog(page), time).check()
+
+
+async def book_on_page(node, open_page, hours):
+    page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}&hours={hours}", device="phone")
+    await bar(page).locator("> .main").click()
+    await expect(page.locator(".toast.warn")).to_contain_text("This booking pauses the wait for Desk A1")
+    return page
+
+
+async def test_move_that_still_overlaps_the_wait_asks_nothing(node, open_page):
+    alice = await node.user()
+    booking = await pause_wait(node, alice)
+    page = await own_screen(node, open_page, "mine")
+    await choose_start(page, booking, "11:00")
+    await press_in_dialog(page, "Move")
+    await expect_no_dialog(page)
+    assert await desks_of(node, alice) == [("A2", 11)]
+    assert [entry["paused"] for entry in await entries_of(node, alice)] == [True]
+
+
+async def test_refused_move_says_that_the_left_wait_has_ended(node, open_page):
+    alice = await node.user()
+    booking = await pause_wait(node, alice)
+    page = await own_screen(node, open_page, "mine")
+    await page.route("**/move", refuse)
+    await choose_start(page, booking, "14:00")
+    await press_in_dialog(page, "Move")
+    await press_in_dialog(page, "Move and leave the waitlist")
+    await expect(dialog(page).locator(".toast.warn")).to_contain_text("The wait has ended: Desk A1")
+    await expect(dialog(page).locator(".toast.bad")).to_be_visible()
+    assert await desks_of(node, alice) == [("A2", 10)]
+
+
+async def test_ticket_of_a_move_offers_no_undo_if_the_wait_is_kept(node, open_page):
+    alice = await node.user()
+    taken = await wait_for_a1(node, alice, slots=1)
+    await booked(node, alice, "A2", TUESDAY, 10, 2)
+    await free(node, taken)
+    page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}&hours=11:00-13:00")
+    await bar(page).locator(".book-move button").click()
+    await press_in_dialog(page, "Move and keep waiting")
+    await expect(bar(page).locator("footer button")).to_have_text(["Done"])
+    assert await desks_of(node, alice) == [("A1", 10), ("A2", 11)]
+
+
+async def test_move_of_a_series_asks_about_the_wait_of_one_date(node, open_page):
+    alice = await node.user()
+    taken = await wait_for_a1(node, alice)
+    series = await called(node, alice, SERIES, place("A2", TUESDAY, 10, 2) | {"rrule": "FREQ=DAILY;COUNT=2"})
+    await free(node, taken)
+    page = await own_screen(node, open_page, "mine")
+    await choose_start(page, series["items"][0]["booking"], "14:00")
+    await dialog(page).locator("[name=scope]").select_option("rest")
+    await press_in_dialog(page, "Move")
+    await accept_dates(page)
+    await press_in_dialog(page, "Move and leave the waitlist")
+    await expect_no_dialog(page)
+    assert await desks_of(node, alice) == [("A2", 14)]
+
+
+async def test_leaving_early_asks_about_a_later_wait(node, open_page):
+    alice = await node.user()
+    taken = await wait_for_a1(node, alice, hour=14)
+    await booked(node, alice, "A2", TUESDAY, 10, 6)
+    await free(node, taken)
+    node.replica.set_clock(f"{TUESDAY}T10:20:00+03:00")
+    page = await own_screen(node, open_page, "mine")
+    await row_action(page.locator("[data-booking]").first, "leaveEarly")
+    await dialog(page).locator("footer .main").click()
+    await press_in_dialog(page, "Free the seat and leave the waitlist")
+    await expect(page.locator(".toast.ok")).to_contain_text("11:00")
+    assert await desks_of(node, (await node.tokens("alice"))["access_token"]) == [("A2", 10)]
+
+
+async def test_deputy_is_asked_about_the_members_wait(node, open_page):
+    alice, bob = await node.user(), await node.user("bob")
+    await expect_ok(await node.put("/api/v1/me/deputies", {"logins": ["alice"]}, bob), 204)
+    booking = await pause_wait(node, bob)
+    page = await own_screen(node, open_page, f"booking?id={booking['id']}")
+    await choose_start(page, booking, "14:00")
+    await press_in_dialog(page, "Move")
+    await press_in_dialog(page, "Move and leave the waitlist")
+    await expect_no_dialog(page)
+    assert (await desks_of(node, bob), await desks_of(node, alice)) == ([("A2", 14)], [])
+
+
+async def test_wait_anyway_joins_again_even_after_a_refusal(node, open_page):
+    alice = await node.user()
+    taken = await wait_for_a1(node, alice, slots=8)
+    page = await book_on_page(node, open_page, "10:00-11:00")
+    await page.route(
+        f"**{WAITLIST}", lambda route: refuse(route) if route.request.method == "POST" else route.continue_()
+    )
+    await page.get_by_role("button", name="Wait anyway").click()
+    await expect(dialog(page)).to_contain_text("The place in line is lost")
+    await expect(dialog(page)).to_contain_text("both are paid for")
+    assert [entry["paused"] for entry in await entries_of(node, alice)] == [True]
+    await press_in_dialog(page, "Wait anyway")
+    await expect(page.locator(".toast.bad")).to_contain_text("The wait has ended: Desk A1")
+    await page.unroute(f"**{WAITLIST}")
+    await page.get_by_role("button", name="Join again").click()
+    await expect(page.locator(".toast.ok")).to_contain_text("On the waitlist again")
+    await free(node, taken)
+    assert await desks_of(node, alice) == [("A1", 10), ("A2", 10)]
+
+
+@pytest.mark.parametrize(("hours", "has_day_passes"), [("10:00-12:00", False), ("10:00-11:00", True)])
+async def test_wait_anyway_is_not_offered_for_a_covered_wait_or_with_one_desk_at_a_time(
+    node, open_page, hours, has_day_passes
+):
+    alice = await node.user()
+    if has_day_passes:
+        await require_passes(node, 5)
+    await wait_for_a1(node, alice)
+    page = await book_on_page(node, open_page, hours)
+    await expect(page.get_by_role("button", name="Wait anyway")).to_have_count(0)
