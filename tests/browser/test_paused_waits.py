@@ -3,7 +3,6 @@
 import pytest
 
 from tests.api.support.paths import WAITLIST
-from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, start_chip
 from tests.browser.owners import TUESDAY, booked, called, own_screen, place
@@ -99,7 +98,7 @@ async def test_leaving_early_asks_about_a_later_wait(node, open_page):
 
 async def test_deputy_is_asked_about_the_members_wait(node, open_page):
     alice, bob = await node.user(), await node.user("bob")
-    await expect_ok(await node.put("/api/v1/me/deputies", {"logins": ["alice"]}, bob), 204)
+    assert (await node.put("/api/v1/me/deputies", {"logins": ["alice"]}, bob)).status == 204
     booking = await pause_wait(node, bob)
     page = await own_screen(node, open_page, f"booking?id={booking['id']}")
     await choose_start(page, booking, "14:00")
@@ -133,9 +132,7 @@ async def test_wait_anyway_joins_again_even_after_a_refusal(node, open_page):
 async def test_wait_anyway_is_not_offered_for_a_covered_wait_or_with_one_desk_at_a_time(
     node, open_page, hours, has_day_passes
 ):
-    alice = await node.user()
-    if has_day_passes:
-        await require_passes(node, 5)
+    alice = await (require_passes(node, 5) if has_day_passes else node.user())
     await wait_for_a1(node, alice)
     page = await book_on_page(node, open_page, hours)
     await expect(page.get_by_role("button", name="Wait anyway")).to_have_count(0)

@@ -1,7 +1,7 @@
 """Browser tests of a flat rate's end: the owner reads what it leaves to pay, and the front desk sells that too."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.support.accounts import create_admin_alice, id_of
+from tests.api.support.accounts import id_of
 from tests.api.support.paths import GROUPS, HQ
 from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
@@ -42,8 +42,8 @@ async def test_owner_ends_a_flat_rate_and_sells_hours_for_its_bookings(node, ope
 
 
 async def test_removal_from_a_flat_rate_asks_and_the_next_sale_says_what_was_sold(node, open_page):
-    await sell_hours(node)
-    admin, ivy = await create_admin_alice(node), await node.user("ivy")
+    alice, admin, ivy = await sell_hours(node), await node.admin(), await node.user("ivy")
+    await called(node, admin, f"/api/v1/admin/users/{await id_of(node, alice)}/promote", {})
     ivy_id = await id_of(node, ivy)
     for group in "flat", "plain":
         await called(node, admin, GROUPS, {"id": group, "name": group.title()})
