@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.api.support.paths import WAITLIST
+from tests.api.support.paths import HQ, WAITLIST
+from tests.api.support.responses import expect_ok
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, start_chip
 from tests.browser.owners import TUESDAY, booked, called, own_screen, place
@@ -108,9 +109,10 @@ async def test_deputy_is_asked_about_the_members_wait(node, open_page):
     assert (await desks_of(node, bob), await desks_of(node, alice)) == ([("A2", 14)], [])
 
 
-async def test_wait_anyway_joins_again_even_after_a_refusal(node, open_page):
+async def test_wait_anyway_joins_again_with_its_answers_even_after_a_refusal(node, open_page):
     alice = await node.user()
-    taken = await wait_for_a1(node, alice, slots=8)
+    await expect_ok(await node.patch(HQ, {"questions": [{"name": "Project"}]}, await node.admin()))
+    taken = await wait_for_a1(node, alice, slots=8, answers={"Project": "Atlas"})
     page = await book_on_page(node, open_page, "10:00-11:00")
     await page.route(
         f"**{WAITLIST}", lambda route: refuse(route) if route.request.method == "POST" else route.continue_()
@@ -124,6 +126,7 @@ async def test_wait_anyway_joins_again_even_after_a_refusal(node, open_page):
     await page.unroute(f"**{WAITLIST}")
     await page.get_by_role("button", name="Join again").click()
     await expect(page.locator(".toast.ok")).to_contain_text("On the waitlist again")
+    assert [entry["answers"] for entry in await entries_of(node, alice)] == [{"Project": "Atlas"}]
     await free(node, taken)
     assert await desks_of(node, alice) == [("A1", 10), ("A2", 10)]
 

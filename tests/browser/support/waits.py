@@ -8,10 +8,10 @@ from tests.api.support.responses import expect_ok
 from tests.browser.owners import TUESDAY, booked, called, place
 
 
-async def wait_for_a1(node: Node, token: str, hour: int = 10, slots: int = 2) -> dict[str, Any]:
+async def wait_for_a1(node: Node, token: str, hour: int = 10, slots: int = 2, **more: Any) -> dict[str, Any]:
     """Let the user wait for A1 on Tuesday. Return the administrator's booking, which takes the desk."""
     taken = await booked(node, await node.admin(), "A1", TUESDAY, hour, slots)
-    await called(node, token, WAITLIST, place("A1", TUESDAY, hour, slots))
+    await called(node, token, WAITLIST, place("A1", TUESDAY, hour, slots) | more)
     return taken
 
 

@@ -126,14 +126,17 @@ async function waitAnyway(entry) {
 }
 
 async function joinAgain(entry) {
-  const { attributes, fields } = entry;
+  const { answers = {}, attributes, fields } = entry;
   const body = { ...wish({ ...entry, slots: slotsOf(entry) }, whomOf(entry)), attributes, fields };
+  if (Object.keys(answers).length) body.answers = answers; // Even an empty set must answer required questions.
   try {
     const joined = await api.post("/api/v1/waitlist", body);
     const what = placeName(joined);
     toast(translate(joined.status === "promoted" ? "book.promoted" : "mine.waitsAgain", { what }));
   } catch (problem) {
-    const actions = [{ text: translate("mine.joinAgain"), act: () => joinAgain(entry) }];
+    // If the owner has changed the questions meanwhile, the old answers would be refused again.
+    const next = problem.code === "invalid-body" ? { ...entry, answers: {} } : entry;
+    const actions = [{ text: translate("mine.joinAgain"), act: () => joinAgain(next) }];
     toast(`${endedText([entry])} ${problemText(problem)}`, { kind: "bad", actions });
   }
 }
