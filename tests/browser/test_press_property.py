@@ -276,7 +276,7 @@ async def test_freed_seat_resumes_a_wait_only_on_request(node, open_page, who):
         await way(page, booking)
         await at_rest(page)
         assert await desks_of(node, alice) == [("A2", 10)], "a desk has changed before the question"
-        await page.get_by_role("button", name=answer).click()
+        await page.locator("dialog").get_by_role("button", name=answer).click()
         await at_rest(page)
         is_kept = answer == "keep waiting"
         assert await page.locator(UNDO).count() == (not is_kept)

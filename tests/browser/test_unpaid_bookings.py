@@ -48,7 +48,7 @@ async def test_removal_from_a_flat_rate_asks_and_the_next_sale_says_what_was_sol
     for group in "flat", "plain":
         await called(node, admin, GROUPS, {"id": group, "name": group.title()})
         await called(node, admin, f"{GROUPS}/{group}/members", {"add": [ivy_id]})
-    flat_rate = [{"group_id": "flat", "policy": {"passes_required": False}}]
+    flat_rate = [{"group": "flat", "policy": {"passes_required": False}}]
     await expect_ok(await node.patch(HQ, {"group_policies": flat_rate}, admin))
     await booked(node, ivy, "A1", "2026-11-25", 10, slots=6)
     page = await own_screen(node, open_page, "admin/groups?id=plain")

@@ -143,7 +143,7 @@ async def test_seat_exports_of_other_systems_import_idempotently(node):
     view = await import_file(
         node, "seats", "seat;zone;retired\nA1;;ja\nD1;;maybe\nD2;North;\nd2;South;\n;North;", dry=True
     )
-    assert column_errors(view["warnings"]) == [(2, "seat-not-retired", "retired")]
+    assert column_errors(view["warnings"]) == [(2, "seat-not-retired", "retired"), (3, "seats-left-out", "")]
     assert column_errors(view["lines"]) == [
         (3, "invalid-flag", "retired"),
         (5, "seat-exists", "seat"),

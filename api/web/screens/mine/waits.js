@@ -127,8 +127,9 @@ async function waitAnyway(entry) {
 
 async function joinAgain(entry) {
   const { answers = {}, attributes, fields } = entry;
-  const body = { ...wish({ ...entry, slots: slotsOf(entry) }, whomOf(entry)), attributes, fields };
-  if (Object.keys(answers).length) body.answers = answers; // Even an empty set must answer required questions.
+  const place = wish({ ...entry, slots: slotsOf(entry) }, whomOf(entry));
+  // An empty set of answers would be refused if a question is required.
+  const body = { ...place, attributes, fields, ...(Object.keys(answers).length > 0 && { answers }) };
   try {
     const joined = await api.post("/api/v1/waitlist", body);
     const what = placeName(joined);
