@@ -128,6 +128,42 @@ async def new_seat_field(follower):
     return "POST", "/api/v1/waitlist", wish, follower.member
 
 
+async def end_after_an_earlier_start(follower):
+    path = f"{BOOKINGS}/{(await create_booking(follower.node, follower.member))['id']}/move"
+    with follower.missing():
+        await follower.change("POST", path, {"date": DAY["date"], "time": "08:00"}, follower.member)
+    return "POST", path, {"end_time": "10:00"}, follower.member
+
+
+async def ask_new_question(follower):
+    with follower.missing():
+        await follower.change("PATCH", HQ, {"questions": [{"name": "Project"}]})
+    return {"answers": {"Project": "Apollo"}}
+
+
+async def answer_on_a_booking(follower):
+    return "POST", BOOKINGS, PLACE | await ask_new_question(follower), follower.member
+
+
+async def answer_on_a_series(follower):
+    return "POST", SERIES, WEEKLY | await ask_new_question(follower), follower.member
+
+
+async def answer_on_a_wait(follower):
+    await create_booking(follower.node, follower.admin)
+    return "POST", "/api/v1/waitlist", PLACE | await ask_new_question(follower), follower.member
+
+
+async def later_answer_on_a_booking(follower):
+    booking = await create_booking(follower.node, follower.member)
+    return "POST", f"{BOOKINGS}/{booking['id']}/note", await ask_new_question(follower), follower.member
+
+
+async def later_answer_on_a_series(follower):
+    series = await follower.change("POST", SERIES, WEEKLY, follower.member)
+    return "PATCH", f"{SERIES}/{series['id']}", await ask_new_question(follower), follower.member
+
+
 async def cancelled_date_of_a_series(follower):
     series = await follower.change("POST", SERIES, WEEKLY, follower.member)
     booking_id = series["items"][0]["booking"]["id"]
@@ -187,6 +223,12 @@ CASES = [
     seat_name_that_became_unique,
     seat_name_that_became_visible,
     new_seat_field,
+    end_after_an_earlier_start,
+    answer_on_a_booking,
+    answer_on_a_series,
+    answer_on_a_wait,
+    later_answer_on_a_booking,
+    later_answer_on_a_series,
     cancelled_date_of_a_series,
     first_renewal_of_a_plan,
     start_of_a_plan,
@@ -234,12 +276,14 @@ async def test_invalid_write_is_refused_after_one_barrier(follower, seat, header
 
 async def test_cut_off_node_refuses_malformed_requests_and_invalid_tokens(follower):
     series = f"{SERIES}/{(await follower.change('POST', SERIES, WEEKLY))['id']}"
+    booking = await create_booking(follower.node, follower.admin, seat_id="B1")
     limits = f"{USERS}/{follower.member_id}/limits"
     policy = {"space_id": "hq", "policy": {}}
     bad_date = {"exceptions": [{"date": "soon", "skip": True}]}
     follower.is_cut_off = True
     for path, body in [
         ("/book", DAY | {"time": "noon"}),
+        (f"{BOOKINGS}/{booking['id']}/move", {"end_time": "noon"}),
         (SERIES, WEEKLY | bad_date),
         (f"{series}/extend", {"until": "soon"}),
         (f"{series}/extend", {"until": "2027-01-01"} | bad_date),
