@@ -25,7 +25,7 @@ from deskraft.statemachine.snapshot.codec import Header, Rows, Trailer
 from deskraft.statemachine.snapshot.tables import TABLES
 from deskraft.statemachine.versions import SINCE, VERSION
 
-FINGERPRINT_REVISION = 52
+FINGERPRINT_REVISION = 53
 FINGERPRINT_BYTES = 8
 
 _BOUNDS = ("gt", "ge", "lt", "le", "multiple_of", "min_length", "max_length", "pattern")
