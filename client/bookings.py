@@ -39,6 +39,11 @@ def _given(**fields: Any) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value not in (None, ())}
 
 
+def answers_body(answers: Mapping[str, str] | None) -> dict[str, Any]:
+    """Return the field `answers` of a request body, or no field for None."""
+    return {} if answers is None else {"answers": dict(answers)}
+
+
 def _series_path(series_id: str, action: str) -> str:
     return f"/api/v1/series/{quote(series_id, safe='')}/{action}"
 
@@ -58,17 +63,21 @@ class Bookings(BaseClient):
         note: str = "",
         subject: str = "",
         here: bool = False,
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Booking:
         """Book a seat for `slots` consecutive slots from `starts_at`. Raises Refused; "seat-taken" comes with `alternatives`.
 
         Staff and administrators can book for another user with `user_id`, or for a `guest` by name. `here` allows booking the
         slot that has already started, and checks the user in. Staff can read the `note`, but not your `subject`.
+
+        `answers` answers the space's `questions` by their names. If given, even empty, it must answer every
+        required question.
         """
         if starts_at.tzinfo is None:
             raise ValueError("starts_at needs a time zone; for a local time use book_local")
         body = {"space_id": space_id, "seat_id": seat_id, "starts_at": starts_at.isoformat(), "slots": slots}
-        body |= _for_whom(user_id, guest, note, subject, here)
+        body |= _for_whom(user_id, guest, note, subject, here) | answers_body(answers)
         return await self._write("/api/v1/bookings", body, Booking, key=key, signed=True)
 
     async def book_local(
@@ -86,6 +95,7 @@ class Bookings(BaseClient):
         note: str = "",
         subject: str = "",
         here: bool = False,
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Booking:
         """Book a seat at a date and time local to the space, such as "2026-12-01" and "10:00". Other arguments and errors are as in `book`.
@@ -95,7 +105,7 @@ class Bookings(BaseClient):
         that seat.
         """
         body = _given(seat=seat, date=date, space=space) | _local_time(clock, slots, end_time, part)
-        body |= _for_whom(user_id, guest, note, subject, here)
+        body |= _for_whom(user_id, guest, note, subject, here) | answers_body(answers)
         return await self._write("/book", body, Booking, key=key, signed=True)
 
     async def book_any(
@@ -116,6 +126,7 @@ class Bookings(BaseClient):
         note: str = "",
         subject: str = "",
         here: bool = False,
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Booking:
         """Book the best free desk in one request. The filters are as in `suggestions`, and the other
@@ -125,7 +136,7 @@ class Bookings(BaseClient):
         """
         filters = _given(attributes=tuple(attributes), fields=tuple(fields), zone=zone, near=near)
         body = _given(any=filters, date=date, space=space) | _local_time(clock, slots, end_time, part)
-        body |= _for_whom(user_id, guest, note, subject, here)
+        body |= _for_whom(user_id, guest, note, subject, here) | answers_body(answers)
         return await self._write("/book", body, Booking, key=key, signed=True)
 
     async def basket(self, wishes: Sequence[Wish], *, key: str | None = None) -> list[Booking]:
@@ -167,13 +178,20 @@ class Bookings(BaseClient):
         return await self._write(f"{_booking_path(booking_id)}/restore", {}, Booking, key=key, signed=True)
 
     async def write_note(
-        self, booking_id: str, note: str | None = None, *, subject: str | None = None, key: str | None = None
+        self,
+        booking_id: str,
+        note: str | None = None,
+        *,
+        subject: str | None = None,
+        answers: Mapping[str, str] | None = None,
+        key: str | None = None,
     ) -> Booking:
         """Replace a booking's `note`, which staff can read, or its `subject`, which only the owner and attendees can read.
+        `answers` changes only the answers that it names, and an empty text removes one.
 
         Raises Refused: "booking-not-found", "booking-cancelled"; "not-yet" while the cluster is being upgraded.
         """
-        body = _given(note=note, subject=subject)
+        body = _given(note=note, subject=subject) | answers_body(answers)
         return await self._write(f"{_booking_path(booking_id)}/note", body, Booking, key=key, signed=True)
 
     async def approve(self, booking_id: str, *, if_match: str = "", key: str | None = None) -> Booking:
@@ -213,6 +231,7 @@ class Bookings(BaseClient):
         whole: bool = True,
         user_id: str | None = None,
         exceptions: Exceptions = (),
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Planned:
         """Book a series from a recurrence rule such as "FREQ=WEEKLY;COUNT=10". By default all dates are booked or none;
@@ -228,11 +247,14 @@ class Bookings(BaseClient):
             user_id=user_id,
             exceptions=exceptions,
         )
+        body |= answers_body(answers)
         return await self._write("/api/v1/series", body, Planned, key=key, signed=True)
 
-    async def preview_series(self, wish: Wish, rrule: str, *, user_id: str | None = None) -> SeriesPreview:
+    async def preview_series(
+        self, wish: Wish, rrule: str, *, user_id: str | None = None, answers: Mapping[str, str] | None = None
+    ) -> SeriesPreview:
         """Return the dates that `plan` would book, with alternatives to those that are taken."""
-        body = _given(**msgspec.to_builtins(wish), rrule=rrule, user_id=user_id)
+        body = _given(**msgspec.to_builtins(wish), rrule=rrule, user_id=user_id) | answers_body(answers)
         return await self._read_by_post("/api/v1/series/preview", body, SeriesPreview)
 
     async def extend_series(
@@ -350,6 +372,7 @@ class Bookings(BaseClient):
         attributes: Sequence[str] = (),
         fields: Sequence[str] = (),
         user_id: str | None = None,
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Waiting:
         """Join the waitlist for a seat, from `starts_at` or a local `date` and `clock`. Without `seat_id`, wait for any desk that has
@@ -357,6 +380,7 @@ class Bookings(BaseClient):
         """
         body = _given(seat_id=seat_id, starts_at=starts_at, date=date, time=clock, user_id=user_id)
         body |= _given(space_id=space_id, slots=slots, attributes=tuple(attributes), fields=tuple(fields))
+        body |= answers_body(answers)
         return await self._write("/api/v1/waitlist", body, Waiting, key=key, signed=True)
 
     async def waitings(self, *, user_id: str | None = None) -> list[Waiting]:

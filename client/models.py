@@ -37,6 +37,7 @@ Space = spaces.SpaceView
 SpacePage = spaces.SpacesView
 Seat = spaces.SeatView
 SeatField = spaces.SeatFieldView
+Question = spaces.QuestionView
 Hours = spaces.HoursView
 SpecialDays = spaces.SpecialDaysView
 Policy = policies.PolicyView

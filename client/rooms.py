@@ -7,7 +7,7 @@
 A room booking is moved and cancelled like any other booking.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 from urllib.parse import quote
@@ -15,6 +15,7 @@ from urllib.parse import quote
 import msgspec
 
 from deskraft.client._blocking import Blocking, Section, call
+from deskraft.client.bookings import answers_body
 from deskraft.client.models import (
     Booking,
     BookingPage,
@@ -80,6 +81,7 @@ class Rooms(Section):
         subject: str = "",
         attendees: Sequence[Invitee] = (),
         language: str = "en",
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Booking:
         """Book a room and invite people. Raises Refused as `Client.book` does, or "over-capacity", "not-a-room", "user-not-found"."""
@@ -92,6 +94,7 @@ class Rooms(Section):
             "slots": slots,
         }
         body |= {"subject": subject, "attendees": list(attendees), "language": language}
+        body |= answers_body(answers)
         return await self._client.send("POST", _BOOKINGS, body, Booking, key=key)
 
     async def book_series(
@@ -103,11 +106,13 @@ class Rooms(Section):
         subject: str = "",
         attendees: Sequence[Invitee] = (),
         language: str = "en",
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Planned:
         """Book a recurring meeting, as `Client.plan` does, and invite people to every occurrence. Raises Refused as `book` does."""
         body = {**msgspec.to_builtins(wish), "rrule": rrule, "mode": "all" if whole else "free"}
         body |= {"subject": subject, "attendees": list(attendees), "language": language}
+        body |= answers_body(answers)
         return await self._client.send("POST", "/api/v1/series", body, Planned, key=key)
 
     async def set_attendees(
@@ -147,11 +152,12 @@ class Rooms(Section):
         remove: Sequence[Invitee] = (),
         from_booking_id: str | None = None,
         language: str = "en",
+        answers: Mapping[str, str] | None = None,
         key: str | None = None,
     ) -> Series:
         """Set the title or the attendees on all remaining dates of a recurring meeting; None leaves that value unchanged.
-        `add` and `remove` change each date's own list, and `attendees` replaces every list. Raises Refused as
-        `set_attendees` does.
+        `add` and `remove` change each date's own list, and `attendees` replaces every list. `answers` is as
+        in `Client.write_note`, and works for a series of desks too. Raises Refused as `set_attendees` does.
         """
         fields = {
             "subject": subject,
@@ -161,7 +167,7 @@ class Rooms(Section):
             "from_booking_id": from_booking_id,
             "language": language,
         }
-        body = {name: value for name, value in fields.items() if value is not None}
+        body = {name: value for name, value in fields.items() if value is not None} | answers_body(answers)
         path = f"/api/v1/series/{quote(series_id, safe='')}"
         return await self._client.send("PATCH", path, body, Series, key=key)
 

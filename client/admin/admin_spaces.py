@@ -20,7 +20,17 @@ from msgspec.structs import asdict
 
 from deskraft.client._blocking import Blocking, Section, call
 from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
-from deskraft.client.models import DayPart, GroupPolicy, Hours, Outage, Override, Policy, SeatField, ZoneRules
+from deskraft.client.models import (
+    DayPart,
+    GroupPolicy,
+    Hours,
+    Outage,
+    Override,
+    Policy,
+    Question,
+    SeatField,
+    ZoneRules,
+)
 from deskraft.wire import spaces
 
 _PART_BYTES = 192 * 1024  # The most image data sent in one request.
@@ -107,6 +117,7 @@ class Premises(Section):
         group_policies: Sequence[GroupPolicy] | None = None,
         day_parts: Sequence[DayPart] | None = None,
         seat_fields: Sequence[SeatField] | None = None,
+        questions: Sequence[Question] | None = None,
         anonymous: bool | None = None,
         keep_history_months: int | None = None,
         room_policy: Mapping[str, int | bool] | None = None,
@@ -119,13 +130,13 @@ class Premises(Section):
         key: str | None = None,
     ) -> SpaceChange:
         """Change a space; omitted arguments stay as they are. `hours` maps weekdays ("mon" …) to hours, or to None for closed. `policy`
-        maps fields to limits; 0 or False removes one. `zone_rules`, `group_policies`, `day_parts` and `seat_fields` replace the whole
-        list. Raises Refused: "unknown-group".
+        maps fields to limits; 0 or False removes one. `zone_rules`, `group_policies`, `day_parts`, `seat_fields` and `questions`
+        replace the whole list. Raises Refused: "unknown-group".
         """
         body = _given(
             name=name, timezone=timezone, slot_minutes=slot_minutes, hours=hours, policy=policy, retired=retired,
             day_parts=day_parts, anonymous=anonymous, keep_history_months=keep_history_months, room_policy=room_policy,
-            room_gap_minutes=room_gap_minutes, address=address, contact=contact,
+            room_gap_minutes=room_gap_minutes, address=address, contact=contact, questions=questions,
         )  # fmt: skip
         if zone_rules is not None:
             body["zone_rules"] = [

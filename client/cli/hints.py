@@ -45,6 +45,8 @@ _NEXT = {
 def advise(refused: Refused, **words: str) -> None:
     """Print the suggested next step for a refusal, if its code has one. `words` fill the placeholders in the hint."""
     message = _NEXT.get(refused.code)
+    if any(error.pointer.startswith("/answers/") for error in refused.problem.errors):
+        message = "The questions: deskraft space question SPACE"
     if message is None:
         return
     try:

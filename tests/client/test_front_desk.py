@@ -27,6 +27,7 @@ ITEM = {
     "began_at": None,
     "left_at": None,
     "revision": "7.0",
+    "answers": {},
 }
 
 

@@ -5,6 +5,7 @@ from collections import Counter
 import click
 
 from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.answers import answer_lines
 from deskraft.client.cli.commands.spaces.consent import explain
 from deskraft.client.cli.commands.spaces.outages import confirm_approval, format_outage
 from deskraft.client.models import Booking
@@ -37,7 +38,7 @@ def requests(space_id: str) -> None:
             booking.seat_id,
             when,
             requester,
-            "; ".join(filter(None, (change, outage, booking.note))),
+            "; ".join(filter(None, (change, outage, booking.note, *answer_lines(booking.answers)))),
             f"{booking.lapses_at:%Y-%m-%d %H:%M}",
             booking.id,
         )

@@ -9,6 +9,7 @@ import msgspec
 lazy from rich.console import RenderableType
 
 from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
+from deskraft.client.cli.answers import Answers, answer_option, as_options
 from deskraft.client.cli.commands.booking import any_desk, lost_refunds, own_seat
 from deskraft.client.cli.pass_amounts import shortfall_text
 from deskraft.client.cli.people import named
@@ -152,6 +153,7 @@ async def _spaces(client: Client) -> dict[str, Space]:
 @click.option(
     "--here", is_flag=True, help="You are at the seat: TIME can be the slot that has already started."
 )
+@answer_option
 @context.writing
 def book(
     seat: str,
@@ -167,6 +169,7 @@ def book(
     note: str,
     subject: str,
     here: bool,
+    answers: Answers,
 ) -> None:
     """Book SEAT, or "any", on DATE at TIME.
 
@@ -186,6 +189,7 @@ def book(
       deskraft book A1 tomorrow 10:00 --for annie
       deskraft book A1 tomorrow 10:00 --guest "Vera Orlova" --note "pays in cash"
       deskraft book A1 tomorrow 10:00 --here
+      deskraft book A1 tomorrow 10:00 --answer "Plate=B 123"
     """
     if login is not None and guest is not None:
         raise click.UsageError("--for cannot be combined with --guest")
@@ -209,6 +213,7 @@ def book(
             "note": note,
             "subject": subject,
             "here": here,
+            "answers": answers,
         }
         try:
             if seat == ANY:
@@ -231,7 +236,7 @@ def book(
     booking = context.run(
         work,
         explain=lambda refused: _explain(
-            refused, spaces, space_id, seat, date, time or "", slots, extra_options, having
+            refused, spaces, space_id, seat, date, time or "", slots, extra_options, having, answers
         ),
     )
     context.show(
@@ -290,6 +295,7 @@ def _explain(
     slots: int,
     whom: str,
     having: tuple[str, ...],
+    answers: Answers,
 ) -> None:
     """Suggest commands to book the free alternatives and, for a taken seat, to join the waitlist."""
     space_ids = [
@@ -303,7 +309,7 @@ def _explain(
         length = slots
         if not time and (space := spaces.get(place.space_id)):  # A part of the day was asked for.
             length = (place.ends_at - place.starts_at) // timedelta(minutes=space.slot_minutes)
-        return line + hints.slots_option(length) + whom
+        return line + hints.slots_option(length) + whom + as_options(answers)
 
     is_own = own_seat.advise(refused)
     if refused.alternatives:
@@ -312,7 +318,7 @@ def _explain(
     else:
         hints.advise(refused, date=date, space=space_option)
     if refused.code == "seat-taken" and not (whom or is_own) and time:
-        line = f"deskraft waitlist join {seat} {date} {time}{space_option}"
+        line = f"deskraft waitlist join {seat} {date} {time}{space_option}{as_options(answers)}"
         line += "".join(f" --with {shell_word(feature)}" for feature in having)
         terminal.echo(f"Or wait for it: {line}{hints.slots_option(slots)}{context.server_option()}", err=True)
 

@@ -8,6 +8,7 @@ lazy from email.utils import parseaddr
 import click
 
 from deskraft.client.cli import completion, context, hints, render, repeats, terminal
+from deskraft.client.cli.answers import Answers, answer_option
 from deskraft.client.cli.commands.booking import own_seat
 from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
@@ -148,6 +149,7 @@ def _nearest_times(places: Sequence[Alternative | RoomOffer]) -> str:
 )
 @_space
 @_language
+@answer_option
 @context.writing
 def book(
     date: str,
@@ -160,6 +162,7 @@ def book(
     rule: str | None,
     space_id: str | None,
     language: str,
+    answers: Answers,
 ) -> None:
     """Book a room and send the invitations.
 
@@ -176,11 +179,13 @@ def book(
         if rule is not None:
             wish = Wish(offer.space_id, offer.seat_id, date=date, time=time, slots=offer.slots)
             return await client.rooms.book_series(
-                wish, rule, whole=False, subject=title, attendees=invitees, language=language
+                wish, rule, whole=False, subject=title, attendees=invitees, language=language, answers=answers
             )
         place = offer.space_id, offer.seat_id, offer.starts_at, offer.slots
         try:
-            return await client.rooms.book(*place, subject=title, attendees=invitees, language=language)
+            return await client.rooms.book(
+                *place, subject=title, attendees=invitees, language=language, answers=answers
+            )
         except Refused as refused:
             wanted = own_seat.Wanted(offer.space_id, offer.seat_id, date, offer.starts_at, offer.ends_at)
             raise await own_seat.explained(client, refused, wanted) from None

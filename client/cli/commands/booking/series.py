@@ -6,6 +6,7 @@ lazy from collections.abc import Sequence
 import click
 
 from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.cli.answers import Answers, answer_option
 from deskraft.client.cli.commands.booking import lost_refunds
 from deskraft.client.cli.commands.booking.bookings import (
     check_in_hint,
@@ -128,6 +129,7 @@ def _planned_lines(planned: Planned, spaces: dict[str, Space]) -> list[str]:
 @context.slots_option
 @dry_run_option
 @for_person
+@answer_option
 @context.writing
 def series_book(
     seat: str,
@@ -139,6 +141,7 @@ def series_book(
     slots: int,
     dry_run: bool,
     login: str | None,
+    answers: Answers,
 ) -> None:
     """Book SEAT on each day of a rule, from FIRST-DATE on.
 
@@ -155,8 +158,8 @@ def series_book(
         user_id = None if login is None else await user_id_of(client, login)
         wish = wish_of(spaces, space_id, seat, date, time, slots)
         if dry_run:
-            return await client.preview_series(wish, rule, user_id=user_id)
-        return await client.plan(wish, rule, whole=not free, user_id=user_id)
+            return await client.preview_series(wish, rule, user_id=user_id, answers=answers)
+        return await client.plan(wish, rule, whole=not free, user_id=user_id, answers=answers)
 
     def explain(refused: Refused) -> None:
         print_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
@@ -267,6 +270,29 @@ def series_show(series_id: str) -> None:
 
     record, spaces = context.run(work)
     context.show(record, record.rrule, render.bookings_table(record.items, spaces))
+
+
+@series.command("change")
+@click.argument("series_id", metavar="SERIES")
+@answer_option
+@click.option("--from", "from_id", metavar="BOOKING", type=completion.BOOKING, help="From this date on.")
+@context.writing
+def series_change(series_id: str, answers: Answers, from_id: str | None) -> None:
+    """Change answers on the remaining dates of SERIES.
+
+    Each date keeps its other answers. An empty TEXT removes one.
+
+    \b
+    Example:
+      deskraft series change 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --answer "Plate=B 123"
+    """
+    if answers is None:
+        raise click.UsageError("give an --answer")
+    changed = context.run(
+        lambda client: client.rooms.change_series(series_id, answers=answers, from_booking_id=from_id),
+        explain=hints.advise,
+    )
+    context.show(changed, "The answers of the remaining dates are changed.")
 
 
 @series.command("cancel")

@@ -3,6 +3,7 @@
 import click
 
 from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.answers import Answers, answer_option
 from deskraft.client.cli.commands.booking.bookings import for_person, user_id_of, wish_of
 from deskraft.client.models import Space, Waiting
 lazy from deskraft.client._async_client import Client
@@ -30,6 +31,7 @@ def waitlist() -> None:
 @context.slots_option
 @completion.having_option(help="With 'any': only seats that have this, such as monitor or 'screen>=27'.")
 @for_person
+@answer_option
 @context.writing
 def waitlist_join(
     seat: str,
@@ -39,6 +41,7 @@ def waitlist_join(
     slots: int,
     having: tuple[str, ...],
     login: str | None,
+    answers: Answers,
 ) -> None:
     """Wait for SEAT (or "any") on DATE at TIME.
 
@@ -69,9 +72,12 @@ def waitlist_join(
                 attributes=attributes,
                 fields=fields,
                 user_id=user_id,
+                answers=answers,
             )
         wish = wish_of(spaces, space_id, seat, date, time, slots)
-        return await client.wait_for(wish.space_id, seat, date=date, clock=time, slots=slots, user_id=user_id)
+        return await client.wait_for(
+            wish.space_id, seat, date=date, clock=time, slots=slots, user_id=user_id, answers=answers
+        )
 
     waiting = context.run(work, explain=lambda refused: hints.advise(refused, date=date))
     leave = f"deskraft waitlist leave {waiting.id}{context.server_option()}"
