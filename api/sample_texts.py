@@ -25,6 +25,9 @@ SAMPLE_TEXTS = (
     ("Sample booking", "Пример брони"),
     ("The lamp is broken", "Не работает лампа"),
     ("Deep cleaning", "Генеральная уборка"),
+    ("Catering", "Угощение"),
+    ("Tea and coffee", "Чай и кофе"),
+    ("Sandwiches", "Сэндвичи"),
 )
 
 

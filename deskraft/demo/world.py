@@ -23,13 +23,14 @@ from zoneinfo import ZoneInfo
 from deskraft import AsyncClient
 from deskraft.api.sample_texts import SAMPLE_CUSTOMER, SAMPLE_GROUP, SAMPLE_LOGIN
 from deskraft.client.accounts import Profile
-from deskraft.client.models import Invitee, Outage, Space, Wish
+from deskraft.client.models import Invitee, Outage, Question, Space, Wish
 from deskraft.demo.office import ADDRESSES, DESKS, DRAWING, ROOMS, WIDTH
 from deskraft.statemachine.versions import VERSION
 from deskraft.wire.events import InboxView
 
 SPACE = "hq"  # The id of the space that has a floor plan drawing.
 NOTE = "Sample booking"
+QUESTION = Question("Catering", options=["Tea and coffee", "Sandwiches"], asked_for="rooms")
 DAYS_BACK = 28
 DAYS_AHEAD = 14
 CLOSED_AFTER_DAYS = 5
@@ -140,6 +141,7 @@ async def _arrange(client: AsyncClient, space: Space, today: date) -> None:
     )
     if space.id != SPACE:
         return
+    await client.premises.revise(SPACE, questions=[QUESTION])
     await client.premises.set_picture(SPACE, DRAWING.read_bytes(), units=WIDTH // 100)
     midnight = datetime.combine(today, time(), ZoneInfo(space.timezone))
     outage = Outage(midnight, midnight + timedelta(7), "The lamp is broken")
