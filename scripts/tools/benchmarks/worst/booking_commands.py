@@ -161,7 +161,9 @@ def _book_any_broken(office: Office) -> Command:
     return _any_desk(office, start, 7 * 24)
 
 
-def _wants(office: Office, limit: int, seat: int, first_day: int, name: str = "new") -> tuple[BookSeat, ...]:
+def wants_of(
+    office: Office, limit: int, seat: int, first_day: int, name: str = "new"
+) -> tuple[BookSeat, ...]:
     return tuple(
         office.want(f"{name}-{hour}", seat, cell(first_day, hour))
         for hour in range(office.size.request(limit))
@@ -170,13 +172,13 @@ def _wants(office: Office, limit: int, seat: int, first_day: int, name: str = "n
 
 @command(BookTogether, by=REGULAR)
 def _basket(office: Office) -> Command:
-    return BookTogether(_wants(office, limits.MAX_BASKET_ITEMS, office.size.seats - 4, 1))
+    return BookTogether(wants_of(office, limits.MAX_BASKET_ITEMS, office.size.seats - 4, 1))
 
 
 @command(BookSeries, by=REGULAR)
 def _series(office: Office) -> Command:
     return BookSeries(
-        "new", "FREQ=DAILY", False, _wants(office, limits.MAX_SERIES_BOOKINGS, office.size.seats - 4, 1)
+        "new", "FREQ=DAILY", False, wants_of(office, limits.MAX_SERIES_BOOKINGS, office.size.seats - 4, 1)
     )
 
 
@@ -328,7 +330,7 @@ def _create_space(office: Office) -> Command:
     return CreateSpace(NewSpace("new", "New", "UTC", 0, 1440, 60, seats(office.size.seats)))
 
 
-def _revision(office: Office, rules: SpaceRules, closing: tuple[tuple[int, int], ...] = ()) -> Command:
+def revision_of(office: Office, rules: SpaceRules, closing: tuple[tuple[int, int], ...] = ()) -> Command:
     """Build a change of the space's rules, with consent to cancel the affected bookings."""
     space, closed = office.space, {start for start, end in closing if end - start >= CELLS_PER_DAY}
     hours = rules.week[0].closes_minutes // 60 if rules.week else 24
@@ -346,13 +348,13 @@ def _close_days(office: Office) -> Command:
     days = min(7, limits.MAX_AFFECTED // (office.size.waiters // office.line_days + 48))
     special = SpecialDays(date_of(1).toordinal(), date_of(days).toordinal(), CLOSED, "")
     rules = replace(office.state.spaces.rules[SPACE], special_days=(special,))
-    return _revision(office, rules, tuple((cell(day), cell(day + 1)) for day in range(1, days + 1)))
+    return revision_of(office, rules, tuple((cell(day), cell(day + 1)) for day in range(1, days + 1)))
 
 
 @command(ReviseSpace, "shortens the hours")
 def _shorten_hours(office: Office) -> Command:
     rules = replace(office.state.spaces.rules[SPACE], week=(Hours(0, 23 * 60),) * 7)
-    return _revision(
+    return revision_of(
         office, rules, tuple((cell(day, 23), cell(day + 1)) for day in range(office.size.request(1_000)))
     )
 
@@ -365,7 +367,7 @@ _SEASONS = tuple(
 @command(ReviseSpace, "changes the zone, with a review")
 def _change_zone(office: Office) -> Command:
     """Build a time zone change that affects every booking of the space. Later log entries cancel the bookings."""
-    change = replace(_revision(office, office.state.spaces.rules[SPACE]), offsets=(((0, 0),), ((0, 24),)))
+    change = replace(revision_of(office, office.state.spaces.rules[SPACE]), offsets=(((0, 0),), ((0, 24),)))
     return replace(change, consent=ChangeConsent("seen", "cancel", "Moved", Review(1, "seen", office.now_ms)))
 
 
@@ -376,7 +378,7 @@ def _note_zone_data(office: Office) -> Command:
 
 @command(ReviseSpace, "frees all waiters")
 def _lift_policy(office: Office) -> Command:
-    return _revision(office, replace(office.state.spaces.rules[SPACE], policy=Policy()))
+    return revision_of(office, replace(office.state.spaces.rules[SPACE], policy=Policy()))
 
 
 def _fill_with_parts(office: Office) -> tuple[str, ...]:
@@ -487,5 +489,5 @@ def _import_recent_history(office: Office) -> Command:
 
 @command(ImportBookings)
 def _import_bookings(office: Office) -> Command:
-    wants = _wants(office, limits.MAX_IMPORTED, office.size.seats - 4, 1)
+    wants = wants_of(office, limits.MAX_IMPORTED, office.size.seats - 4, 1)
     return ImportBookings(tuple(BookFor(MEMBER, "", "Imported", want) for want in wants))

@@ -18,6 +18,7 @@ from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
     entries,
     operation_commands,
     past,
+    questions,
     requests,
     rooms,
     service_secrets,

@@ -32,6 +32,7 @@ from scripts.tools.simulator.workloads import (
     invitations,
     meeting_series,
     no_shows,
+    questions,
     rooms,
     staff_lists,
     undo,
@@ -124,6 +125,7 @@ class Product:
         self._undo_rng = stream(world.seed, "undo")
         self._no_shows_rng = stream(world.seed, "no-shows")
         self._any_desks_rng = stream(world.seed, "any desks")
+        self._answers_rng = stream(world.seed, "answers")
         self._clerks = CLERKS if front_desk else ()
         self._quotas = quotas
         # The quota workload's limits would override the policy that requires passes.
@@ -266,6 +268,8 @@ class Product:
                 chosen = chosen[0], with_review(chosen[1], len(listed), state)
         if world.settings.any_desks and state.version >= SINCE["BookFirstFree"]:
             chosen = any_desks.widened(chosen, self._any_desks_rng)
+        if world.settings.answers and state.version >= SINCE["Answer"]:
+            chosen = chosen[0], questions.with_answers(chosen[1], name, self._answers_rng)
         self._do(person, name, *chosen, listed, state.version)
 
     def _undo(self, user_id: str, state: State) -> Chosen | None:
@@ -325,6 +329,7 @@ class Product:
             *(assignments.complaints(state) if self._fixed_desks else ()),
             *room_violations(state),
             *meeting_series.complaints(self.acts, state),
+            *questions.complaints(self.acts, state),
             *invitations.complaints(self.acts, state),
             *staff_lists.complaints(self.acts, state),
             *token_complaints(self.acts, state),

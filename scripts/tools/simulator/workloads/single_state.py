@@ -49,6 +49,7 @@ class Alone:
         own_month: bool = False,
         no_shows: bool = False,
         any_desks: bool = False,
+        answers: bool = False,
         restored_share: float = RESTORED_SHARE,
     ) -> None:
         self.seed = seed
@@ -60,6 +61,7 @@ class Alone:
             own_month=own_month,
             no_shows=no_shows,
             any_desks=any_desks,
+            answers=answers,
         )
         self.calm = False
         self.state, self.twin = State(), State()
