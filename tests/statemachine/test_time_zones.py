@@ -6,6 +6,7 @@ from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import LIVE
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.questions import Answer
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.limits import ENTRY_WORK
 from deskraft.statemachine.record import CELL_MS
@@ -212,6 +213,14 @@ def test_waitlist_keeps_its_order_and_gets_no_hours_that_a_booking_moves_to():
     assert (office.status("w-bob"), office.status("w-cyd"), told(office)) == ("waiting", "waiting", [])
     office.cancel("3-4-11")
     assert (office.status("w-bob"), local_hours(office)["for-bob"]) == ("promoted", 17)
+
+
+def test_moved_waitlist_entry_keeps_its_answers():
+    office, answers = full_office(seats=4), (Answer("Plate", "B 1"),)
+    office.ok(JoinWaitlist("w-bob", office.want("for-bob", "A3", 4, 11), answers=answers), "bob")
+    update(office, 1)
+    office.cancel("3-4-11")
+    assert office.state.bookings.details["for-bob"].answers == answers
 
 
 def test_skipped_move_ends_and_blocks_nothing():
