@@ -39,7 +39,7 @@ def question(
     rename: str | None,
     remove: bool,
 ) -> None:
-    """Ask a question on each booking in SPACE, or list its questions.
+    """Add, change or list the questions on each booking.
 
     A new question is optional, takes any text, and is asked for desks and rooms. Omitted options of an
     existing question are unchanged. Without NAME, anyone can list the questions.
