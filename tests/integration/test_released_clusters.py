@@ -19,6 +19,8 @@ from scripts.tools.release import cluster_fixture, fixtures
 from scripts.tools.release.cluster_fixture import PASSWORD, Caller, differences
 
 BUSY_STATUS = ("TRANSP:", "X-MICROSOFT-CDO-")
+# Releases 0.12.0 and 0.13.0 computed this field of a booking for each response, and never stored it.
+REMOVED_FIELD = "/left_waitlists: '<missing>' instead of []"
 each_release = pytest.mark.parametrize("release", fixtures.releases(), ids=lambda folder: folder.name)
 OLDEST, *BETWEEN, NEWEST = fixtures.releases()
 
@@ -65,7 +67,7 @@ async def changed(call, reads):
                 for each in (then, now)
             )
         found += differences(then, now, f"{before.user} {before.path}")
-    return found
+    return [difference for difference in found if not difference.endswith(REMOVED_FIELD)]
 
 
 async def log_in_with_second_factor(cluster, clock, recording):
