@@ -42,7 +42,9 @@ def with_answers(command: Command, name: str, rng: random.Random) -> Command:
 def complaints(acts: list[Act], state: State) -> Iterator[str]:
     """Yield a violation for each booking or waiting entry that has lost its lasting answer."""
     for act in acts:
-        command = act.operation.command
+        command, outcome = act.operation.command, act.operation.outcome
+        if outcome is None or not outcome.ok:
+            continue
         request = command.request if isinstance(command, BookFirstFree | BookRoom) else command
         if not isinstance(request, BookFor | BookSeries | JoinWaitlist) or not request.answers:
             continue

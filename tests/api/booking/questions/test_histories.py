@@ -84,6 +84,8 @@ class History:
         series, answers = await self.create("series", "A1")
         self.series[series["id"]] = answers
         next(self.free_days), next(self.free_days)  # These weeks stay free for the extensions.
+        await self.edit(booking_ids(series)[-1])
+        await self.extend()  # The edit of the last date must not reach the new one.
         await self.check()
 
     async def wait(self):
@@ -104,8 +106,8 @@ class History:
         replica = self.office.node.replica
         replica.state = restore(replica.state.freeze().chunks())
 
-    async def edit(self):
-        office, booking_id, edits = self.office, self.rng.choice(self.live), self.some_edits()
+    async def edit(self, booking_id=""):
+        office, booking_id, edits = self.office, booking_id or self.rng.choice(self.live), self.some_edits()
         token = self.rng.choice((office.alice, office.carol, office.dave))
         await office.post(f"{BOOKINGS}/{booking_id}/note", {"answers": edits}, token)
         self.answers[booking_id] = edited(self.answers[booking_id], edits)

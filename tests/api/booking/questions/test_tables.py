@@ -64,6 +64,12 @@ async def test_tables_append_a_column_of_plain_text_for_each_question(office, se
     await assert_import_changes_nothing(office)
 
 
+async def test_import_does_not_take_an_answer_for_the_members_address(office):
+    await office.ask([{"name": "Email"}])
+    await office.book(1, answers={"Email": "bob@example.org"})
+    await assert_import_changes_nothing(office)
+
+
 @pytest.mark.system
 async def test_import_reads_no_answer_whose_question_is_named_like_one_of_its_columns(office):
     words = {word.strip() for headings in HEADINGS["bookings"].values() for word in headings.split(",")}
