@@ -5,9 +5,9 @@ import random
 import pytest
 
 from deskraft.statemachine import event_log, limits
+from deskraft.statemachine.accounts.hooks import erased
 from deskraft.statemachine.accounts.sessions.model import CloseSession, RotateSession, Session
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider, RemoveProvider
-from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import ERASED, EndAllSessions, EraseAccount
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled
 from deskraft.statemachine.delivery.notifications import rules as notifications
@@ -41,7 +41,7 @@ def test_sessions_of_removed_provider_are_invalid_before_deletion():
 
 
 def test_erased_user_is_removed_from_all_deputy_lists_in_batches(monkeypatch):
-    monkeypatch.setattr(users, "ERASED_DEPUTIES_PER_ENTRY", 7)
+    monkeypatch.setattr(erased, "ERASED_DEPUTIES_PER_ENTRY", 7)
     office = crowded()
     assert send(office, EraseAccount(f"hash-{MEMBER}"), MEMBER) == "ok"
     assert MEMBER in office.state.accounts.represents
