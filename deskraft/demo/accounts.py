@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from typing import override
 
 from deskraft import AsyncClient
 from deskraft.api.sample_texts import SAMPLE_LOGIN
@@ -18,6 +19,14 @@ from deskraft.node.config.cluster_file import Config
 # An access token lasts 15 minutes. It is renewed early, so that it outlasts the loss of the majority.
 RENEW_BEFORE_SECONDS = 10 * 60
 DEADLINE_SECONDS = 5.0
+
+
+class MajorityClient(AsyncClient):
+    """A client that keeps to the given nodes. A discovered node may be hung or cut off, and would delay a command."""
+
+    @override
+    def _learn_soon(self, server: str) -> None:
+        pass
 
 
 class Account:
@@ -52,7 +61,7 @@ class Account:
 
     async def renew(self, urls: Sequence[str]) -> str:
         """Renew the session or log in, and return the user's role, or "" if the cluster refuses both."""
-        async with AsyncClient(
+        async with MajorityClient(
             urls, session=self._session, on_session=self._keep, deadline_seconds=DEADLINE_SECONDS
         ) as client:
             with suppress(Unauthenticated):

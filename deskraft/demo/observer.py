@@ -89,7 +89,7 @@ async def settle(nodes: Nodes) -> View:
         nodes.drop_former_members(view)
         if view.leader and view.leader.term > goal[0]:
             goal = view.leader.term, view.leader.commit_index
-        return view.unsettled(awake, goal[1])
+        return view.unsettled(nodes.ids, awake, goal[1])
 
     await until(obstacle)
     return view

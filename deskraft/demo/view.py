@@ -40,10 +40,10 @@ class View:
     def _has_most_voters(self, node_ids: Collection[str]) -> bool:
         return 2 * sum(voter in node_ids for voter in self.voters) > len(self.voters)
 
-    def unsettled(self, awake: Collection[str], index: int) -> str:
+    def unsettled(self, own: Collection[str], awake: Collection[str], index: int) -> str:
         """Return what has yet to happen after a fault or its end, or "" if nothing has.
 
-        The nodes `awake` must answer, and the majority must have applied the entry `index`.
+        Of the demo's `own` nodes, those `awake` must answer. The majority must have applied the entry `index`.
         """
         member_ids = [member.id for member in self.members]
         for node_id in awake:
@@ -53,6 +53,7 @@ class View:
             return "no leader has been elected"
         for node_id, status in self.statuses.items():
             reached = {member.id for member in status.members if member.reachable} | {node_id}
+            reached &= {*own, *self.statuses}  # Another member's API may be closed to this machine.
             if differing := reached.symmetric_difference(self._side_of(node_id)):
                 peer_id = min(differing)
                 return f"{node_id} {'still reaches' if peer_id in reached else 'does not reach'} {peer_id}"

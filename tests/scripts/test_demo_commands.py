@@ -152,11 +152,13 @@ def test_growth_survives_repetition_interruption_restart_and_changes_by_hand(lau
         launch.wait_for(lambda: "n7" in voters(admin))
         assert "n7, which was added by hand" in launch.command("cut", status=1)
         assert "cluster remove n7" in launch.command("grow", status=1)
+        admin.remove_member("n3")
     stop(demo)
     assert node.wait(START_SECONDS) == 0
 
     demo = start(launch)
-    assert "Deskraft runs with only 3 of its 4 voters." in launch.output()
+    assert "Deskraft runs with only 2 of its 3 voters." in launch.output()
+    assert "n3 is not in the cluster" in launch.output()
     assert "n7  is missing" in launch.output()
     stop(demo)
     launch.start("--fresh")
