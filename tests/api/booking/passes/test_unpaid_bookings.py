@@ -63,7 +63,7 @@ async def test_list_of_balances_pauses_by_unpaid_bookings_and_its_file_reads_non
         return unpaid_of(*args)
 
     monkeypatch.setattr(views, "unpaid_of", noted)
-    monkeypatch.setattr(pacing, "ROWS_A_TURN", views.ROWS_PER_BALANCE + 3)
+    monkeypatch.setattr(pacing, "ROWS_A_TURN", 5)  # More than two accounts weigh without their bookings.
     assert "alice" in await (await office.node.get(f"{PASSES}?format=csv", office.admin)).text()
     assert steps == []
     assert [item["unpaid"] for item in (await office.get(PASSES, office.admin))["items"]] == [12, 0]
