@@ -88,6 +88,13 @@ def test_time_without_service_is_the_time_in_which_clients_wait_in_vain(
     assert service.seconds_without_service(calls, 0, 88) == pytest.approx(seconds, abs=0.02)
 
 
+@pytest.mark.parametrize("kind", ["pause", "isolate", "halves", "one-way"])
+def test_recovery_is_timed_if_a_silencing_fault_hits_the_leader(kind: str) -> None:
+    write = LOOK._replace(began=10.25, seconds=0.5, write=True)
+    faults = [InjectedFault(kind, ("n1", "n2"), began=10.0, ended=12.0, led=led) for led in (True, False)]
+    assert service.recoveries([write], faults, service.LEADER_SILENT) == [0.75]
+
+
 def test_run_without_requests_or_writes_does_not_pass() -> None:
     assert judged([], []).word == "error"
     verdict = RunFindings()

@@ -21,7 +21,7 @@ from scripts.tools.chaos.verdict import RunFindings
 from scripts.tools.chaos.workload import ATTEMPT_SECONDS, Call
 
 LEADER_GONE = ("kill", "kill-leader", "kill-majority", "kill-all")
-LEADER_SILENT = ("pause", "isolate", "one-way")
+LEADER_SILENT = ("pause", "isolate", "halves", "one-way")
 HANDED_OVER = ("rolling", "transfer", "hand-over")
 # The nodes that these faults target must go on answering.
 LEAVE_NODES_HEALTHY = (*ABUSES, "hand-over", "streams", "disks-full")
