@@ -16,6 +16,7 @@ from deskraft.node.raft.disk_reserves import Reserves
 from deskraft.node.raft.election import Elections
 from deskraft.node.raft.guards import Guard
 from deskraft.node.raft.log import Entry, RaftLog
+from deskraft.node.raft.membership_changes import MembershipChanges
 from deskraft.node.raft.read_index import PendingReads
 from deskraft.node.snapshot_transfer import SnapshotFetcher
 from deskraft.node.storage import data_directory, wal
@@ -380,6 +381,11 @@ def arriving_bytes_ignored(patch: pytest.MonkeyPatch) -> None:
 def deaf_peers_counted(patch: pytest.MonkeyPatch) -> None:
     """Plant a defect: a peer counts for the leader's quorum although it reports that it does not hear the leader."""
     patch.setattr(Core, "_count_towards_quorum", lambda self, peer_id: self.guard.heard_from(peer_id))
+
+
+def founded_by_a_minority(patch: pytest.MonkeyPatch) -> None:
+    """Plant a defect: the first leader registers the disks that it sees, however few they are."""
+    patch.setattr(MembershipChanges, "_has_majority_with_entries", lambda _self, _configuration: True)
 
 
 # Command handling.

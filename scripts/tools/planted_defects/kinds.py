@@ -109,6 +109,18 @@ def regions_of_five() -> Settings:
     return replace(regions(), members=5)
 
 
+def foundings() -> Settings:
+    """Return settings in which members crash just after the events of the bootstrap."""
+    return Settings(
+        faults=("crash",),
+        triggered_faults=True,
+        fault_seconds=6.0,
+        calm_seconds=10.0,
+        fault_every_seconds=60.0,
+        operation_every_seconds=0.5,
+    )
+
+
 def losses() -> Settings:
     """Return settings in which any number of members lose their disks and all members restart."""
     return Settings(faults=("crash", "isolate"), fault_seconds=12.0, loses_disks=True)

@@ -207,6 +207,15 @@ OWN: list[Control] = [
         "started from a damaged disk",
     ),
     Control(
+        "founded-by-a-minority",
+        "liveness",
+        "a first leader that loses its links registers too few disks, and the cluster never forms",
+        "`MembershipChanges._has_majority_with_entries`",
+        "the leader registers the connected disks, however few",
+        InWorld(kinds.foundings, patch=cluster_defects.founded_by_a_minority, budget=200),
+        "the cluster never formed",
+    ),
+    Control(
         "founding-from-applied",
         "invariant 7",
         "wiped members and one that has just restarted begin an empty cluster, and its log is truncated",

@@ -157,7 +157,8 @@ class Checker:
     def end(self) -> None:
         """Check the end state: one leader, converged members, all requests answered, no acknowledged write lost, no double booking."""
         nodes = self._world.nodes
-        assert self.configuration is not None
+        if self.configuration is None:
+            raise ViolationError("the cluster never formed")
         # A learner without an incarnation may never have been started, if the response to its addition never reached the operator.
         members = {
             member.id for member in self.configuration.members if member.voter or member.incarnation != ""

@@ -9,6 +9,7 @@ The simulator's modules:
 - `settings`: the parameters of a run (`scripts.tools.small_limits` shrinks production constants in some runs);
 - `events`: virtual time, the random streams, the trace and its hash;
 - `plan` and `faults` (with `faults_network`, `faults_disk`): the fault plan, generated in advance, and each fault's effect;
+- `triggers`: the events that some faults wait for;
 - `network`: connections between members;
 - `disk` and `failpoints`: lossy disks, and crashes at named disk calls;
 - `member`: the simulated driver around one member's production core;
@@ -51,6 +52,7 @@ from scripts.tools.simulator.nemesis.low_disk_space import Scarcity
 from scripts.tools.simulator.nemesis.membership import Life
 from scripts.tools.simulator.nemesis.outage import Outage
 from scripts.tools.simulator.nemesis.plan import Fault, make_plan
+from scripts.tools.simulator.nemesis.triggers import Triggers
 from scripts.tools.simulator.nemesis.upgrades import Upgrades
 from scripts.tools.simulator.network import Network
 from scripts.tools.simulator.outbox import Sinks
@@ -135,6 +137,7 @@ class World:
         self.checker = Checker(self)
         self.clients = Clients(self)
         self.faults = Injector(self)
+        self.triggers = Triggers(self)
         self.life = Life(self)
         self.bad_memory = BadMemory(self)
         self.plan = make_plan(seed, self.settings, self.initial_ids)
@@ -220,6 +223,7 @@ class World:
             self.recorder.observe(node)
         self.checker.check(node)
         self.upgrades.check(node)
+        self.triggers.observe(node)
 
     def links_of_dead(self, node_id: str, silent: bool = False) -> None:
         """Break the connections of a crashed member. With `silent` (a power cut), they stay half-open on its peers."""

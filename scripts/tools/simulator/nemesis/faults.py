@@ -26,6 +26,7 @@ process and clock faults and dispatches the rest.
 import random
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 
 from scripts.tools.simulator.events import stream
@@ -33,7 +34,7 @@ from scripts.tools.simulator.nemesis.failpoints import points
 from scripts.tools.simulator.nemesis.faults_disk import DISK_FAULTS
 from scripts.tools.simulator.nemesis.faults_network import NETWORK_FAULTS
 from scripts.tools.simulator.nemesis.membership import LIFE_KINDS
-from scripts.tools.simulator.nemesis.plan import BOOTSTRAP_SITES, LEADER, Fault
+from scripts.tools.simulator.nemesis.plan import BOOTSTRAP_SITES, LEADER, SOURCE, Fault
 lazy from scripts.tools.simulator.member import SimNode
 lazy from scripts.tools.simulator.world import World
 
@@ -76,7 +77,18 @@ class Injector:
         only = self._world.settings.only
         for fault in plan:
             if only is None or fault.number in only:
-                self._world.at(fault.at - self._world.now, partial(self._execute, fault))
+                begin = self._arm if fault.trigger else self._execute
+                self._world.at(fault.at - self._world.now, partial(begin, fault))
+
+    def _arm(self, fault: Fault) -> None:
+        world = self._world
+
+        def fire(source: SimNode) -> None:
+            victim = source.node_id if fault.victim == SOURCE else fault.victim
+            due = replace(fault, at=world.now + fault.delay, victim=victim)
+            world.at(fault.delay, partial(self._execute, due))
+
+        world.triggers.wait_for(fault.trigger, fault.skips, fire)
 
     def _execute(self, fault: Fault) -> None:
         if self._world.calm:

@@ -212,10 +212,12 @@ class Life:
         """Return whether the cluster can afford to lose a voter's disk.
 
         It cannot while a removal is pending or has an unknown outcome, because a configuration takes effect as soon as it is in
-        a log (Ongaro's thesis, 4.1).
+        a log (Ongaro's thesis, 4.1). A founder whose disk was never registered counts as a failure already,
+        because only a majority of the others can register it.
         """
         certain = not self._leaving and self._maybe_left < self._world.checker.membership_at
-        return certain and not self._is_degraded() and len(configuration.voters) >= MIN_VOTERS
+        registered = sum(member.voter and member.incarnation != "" for member in configuration.members)
+        return certain and not self._is_degraded() and registered > configuration.majority
 
     def _replace(self, configuration: Configuration, victim: SimNode, rng: random.Random) -> None:
         node_id = victim.node_id
