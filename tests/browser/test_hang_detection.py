@@ -1,4 +1,4 @@
-"""The page's API client leaves a hung node early, and stays with a node that is only slow.
+"""The page's API client leaves a hung or overloaded node, and stays with a node that is only slow.
 
 Three small servers stand in for the nodes. Timeouts are switched off, so only a detected hang moves a request.
 """
@@ -17,7 +17,11 @@ from playwright.async_api import Page
 from scripts.tools.cluster.cluster import ROOT
 from tests.browser.conftest import OpenPage
 
-CORS = {"Access-Control-Allow-Origin": "*", "Access-Control-Allow-Headers": "*"}
+CORS = {
+    "Access-Control-Allow-Origin": "*",
+    "Access-Control-Allow-Headers": "*",
+    "Access-Control-Expose-Headers": "*",
+}
 LOAD = """async () => {
     delete AbortSignal.any;
     AbortSignal.timeout = () => new AbortController().signal;
@@ -67,13 +71,18 @@ LEAVE = """async ({ roundTripMs = 2, stallMs = 0, second = "" }) => {
 
 @dataclass
 class Server:
-    """`delay_seconds` delays every response, and `work_seconds` only that to a write. `keys` has each write's key."""
+    """`delay_seconds` delays every response, and `work_seconds` only that to a write. `keys` has each write's key.
+
+    The next writes get 429 with the codes in `refusals`. `probe_status` is the response to `/readyz`.
+    """
 
     url: str = ""
     delay_seconds: float = 0.0
     work_seconds: float = 0.0
     keys: list[str] = field(default_factory=list)
     probes: int = 0
+    refusals: list[str] = field(default_factory=list)
+    probe_status: int = 200
 
     async def handle(self, request: web.Request) -> web.Response:
         if request.path == "/livez":
@@ -82,7 +91,11 @@ class Server:
             self.keys.append(request.headers["Idempotency-Key"])
             await asyncio.sleep(self.work_seconds)
         await asyncio.sleep(self.delay_seconds)
-        return web.json_response({}, headers=CORS)
+        if request.method == "POST" and self.refusals:
+            problem = {"type": f"urn:deskraft:problem:{self.refusals.pop()}"}
+            return web.json_response(problem, status=429, headers=CORS | {"Retry-After": "0.01"})
+        status = self.probe_status if request.path == "/readyz" else 200
+        return web.json_response({}, status=status, headers=CORS)
 
 
 @pytest_asyncio.fixture(loop_scope="session")
@@ -98,7 +111,7 @@ async def servers() -> AsyncIterator[list[Server]]:
             application = web.Application()
             application.router.add_get("/", index)
             application.router.add_static("/web", ROOT / "api/web")
-            application.router.add_route("*", "/{name}", server.handle)
+            application.router.add_route("*", "/{name:.+}", server.handle)
             listening = await stack.enter_async_context(TestServer(application))
             server.url = f"http://127.0.0.1:{listening.port}"
         yield started
@@ -182,6 +195,54 @@ async def test_slow_writes_that_hold_all_connections_are_sent_once(
         server.work_seconds = 1.5
     await page.evaluate(WRITE, 6)
     assert sorted(len(server.keys) for server in servers) == [0, 0, 6]
+
+
+async def test_write_moves_from_overloaded_nodes_with_its_key_and_the_page_follows(
+    servers: list[Server], page: Page
+) -> None:
+    for server in servers[:2]:
+        server.refusals = ["overloaded"] * 50
+    assert await page.evaluate(WRITE, 1) == [200]
+    assert len({key for server in servers for key in server.keys}) == 1
+    assert len(servers[2].keys) == 1
+    assert await page.evaluate("api.origin()") == servers[2].url
+
+
+@pytest.mark.parametrize("fault", ["dead", "cut off"])
+@pytest.mark.parametrize("faulty_count", [1, 2])
+async def test_write_moves_from_an_overloaded_node_only_to_a_ready_one(
+    servers: list[Server], page: Page, fault: str, faulty_count: int
+) -> None:
+    """An attempt on a dead node would leave the write in doubt, and its later refusal would be hidden."""
+    attempts = []
+    page.on("request", lambda request: request.method == "POST" and attempts.append(request.url))
+    for server in servers[1 : 1 + faulty_count]:
+        server.probe_status = 503
+        if fault == "dead":
+            await page.route(f"{server.url}/**", lambda route: route.abort())
+    servers[0].refusals = ["too-many-attempts", "overloaded", "overloaded"]
+    servers[2].refusals = ["too-many-attempts"]
+    code = await page.evaluate('api.apiRequest("POST", "/write").catch((error) => error.code)')
+    assert code == "too-many-attempts"
+    expected = [0, 2] if faulty_count == 1 else [0, 0, 0]
+    assert attempts == [f"{servers[number].url}/write" for number in expected]
+
+
+@pytest.mark.parametrize(
+    ("code", "arguments"),
+    [
+        ("overloaded", '"/api/v1/auth/browser"'),
+        ("overloaded", '"/write", { members: () => api.origins() }'),
+        ("too-many-keys", '"/write"'),
+    ],
+    ids=["log-in", "own list of nodes", "limit of the account"],
+)
+async def test_other_refusals_are_waited_out_on_the_same_node(
+    servers: list[Server], page: Page, code: str, arguments: str
+) -> None:
+    servers[0].refusals = [code] * 2
+    assert await page.evaluate(f'api.apiRequest("POST", {arguments}).then(({{ status }}) => status)') == 200
+    assert [len(server.keys) for server in servers] == [3, 0, 0]
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@
 // is read with fetch because EventSource cannot send an Authorization header. A hidden tab closes its stream, since
 // browsers allow only a few connections per host, and resumes it when the tab is visible again.
 
-import { doubt, firstIndex, heard, origins, Problem } from "./api.js";
+import { attempt, doubt, firstIndex, heard, origins, Problem } from "./api.js";
 import { onClock, pause } from "./clock.js";
 import { MAX_FILTER_WORDS } from "./facts.js";
 import { onHang, watched } from "./hang_detection.js";
@@ -14,6 +14,7 @@ import { abortWith, fetchResponse, NetworkFailure, received } from "./network.js
 import { bearer, fresh, hasLapsed, onReturn, onUser, renew, user } from "./session.js";
 
 const SILENCE_MS = 40_000; // reconnect after this much silence; nodes send a heartbeat every 15 s
+const PULSE_MS = 3_000; // the interval of `watchNode`
 const PAUSE_MS = 300;
 const MAX_PAUSE_MS = 3_000;
 const PLACE = "place";
@@ -24,6 +25,7 @@ const reopened = new Listeners();
 let place = sessionStorage.getItem(PLACE) || ""; // the last event ID, stored so that the stream resumes after a reload
 /** @type {AbortController | null} */
 let running = null;
+let source = ""; // the node that serves the open stream
 let asked = []; // the event types that the open stream requested
 let restarting = false;
 let begun = false;
@@ -63,6 +65,18 @@ export const readAgain = () => resets.call();
 /** Call `listener` whenever the event stream reconnects after a disconnect. */
 export const onReopened = reopened.add;
 
+/**
+ * Send the stream's node a small request every few seconds, because the hang detection sees only requests, and a hung
+ * node looks like a quiet one. This is for screens that stay open all day; it would drain a phone's battery. Returns a
+ * function that stops the requests.
+ */
+export function watchNode() {
+  const timer = setInterval(() => {
+    if (source && origins().length > 1) attempt(source, "/livez", { cache: "no-store" });
+  }, PULSE_MS);
+  return () => clearInterval(timer);
+}
+
 /** Open the event stream. Earlier subscriptions are only collected, so that one request serves the whole first screen. */
 export function beginToFollow() {
   begun = true;
@@ -77,6 +91,7 @@ function restart() {
     restarting = false;
     running?.abort();
     running = null;
+    source = "";
     if (begun && followers.size && !document.hidden) {
       running = new AbortController();
       run(running);
@@ -144,6 +159,7 @@ async function run(control) {
         isRefused = true;
       } else if (answer.ok) {
         isRefused = false;
+        source = base;
         failed.clear();
         heard();
         if (wasCut) reopened.call();
@@ -159,6 +175,7 @@ async function run(control) {
         doubt();
       } else reportError(error);
     } finally {
+      if (!control.signal.aborted) source = "";
       clearTimeout(timer);
       unsubscribe();
       cut.abort();

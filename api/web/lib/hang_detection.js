@@ -5,12 +5,11 @@ import { SITE } from "./base_path.js";
 import { pause } from "./clock.js";
 import { Listeners } from "./listeners.js";
 import { abortWith, fetchResponse } from "./network.js";
-import { findWitness } from "./witness.js";
+import { findWitness, HEAD_START_MS } from "./witness.js";
 
 const SUSPECT_MS = 200; // a node is probed after this much silence
 const SUSPECT_ROUND_TRIPS = 1.5; // or, on a slow line, after this many of its usual round trips
 const ROUND_TRIP_SAMPLES = 5; // the usual round trip is the fastest of this many latest responses and probes
-const HEAD_START_MS = 100; // if a probe returns within this time, no further node is probed
 const MIN_GRACE_MS = 500; // the least time that a node gets to respond to the probe
 const GRACE_ROUND_TRIPS = 4; // the probe may need a new TCP and TLS connection
 const PROBE_MS = 3_000;
