@@ -141,11 +141,15 @@ class Survey:
         """Return how many committed entries one of `members` has not stored or not applied, or None if no status shows it."""
         # Each difference comes from a single status if possible, because the nodes respond at different moments.
         lags = []
-        # A leader reports the match index 0 for a node that has been down since the election.
-        if member.match_index is not None and (member.match_index or member.reachable):
+        status = self.statuses.get(member.id)
+        # A leader reports the match index 0 for a node that has not answered it since the election.
+        if member.match_index is not None and (member.match_index or (member.reachable and not status)):
             lags.append(self.newest.commit_index - member.match_index)
-        if status := self.statuses.get(member.id):
-            commit_index = status.commit_index if status.leader_id else self.newest.commit_index
+        if status:
+            follows = (
+                status.leader_id and status.leader_id == self.newest.leader_id and member.match_index != 0
+            )
+            commit_index = status.commit_index if follows else self.newest.commit_index
             lags.append(commit_index - status.applied_index)
         return max(0, *lags) if lags else None
 

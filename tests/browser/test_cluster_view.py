@@ -6,6 +6,7 @@ from itertools import count
 import pytest
 from playwright.async_api import Locator, Page, Route
 
+from deskraft import AsyncClient
 from deskraft.wire.expiries import AUTHORITY_SETTING, NEW_AUTHORITY_PAGE, RENEWAL_PAGE
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.api.conftest import Node
@@ -67,7 +68,8 @@ async def test_anonymous_visitor_sees_cluster_health_without_actions(
         "(all) => all.map((line) => getComputedStyle(line)).map((style) => style.stroke + style.strokeWidth)"
     )
     assert len(set(looks)) == 1, "the link between the followers looks like the leader's links"
-    internals = re.compile("rules|term|правила|терм", re.IGNORECASE)
+    await expect(member(page, node.id)).to_contain_text(re.compile(r"(Term|Терм)\d+(Commit|Индекс)\D+\d+"))
+    internals = re.compile("rules|правила", re.IGNORECASE)
     assert not internals.search(await page.locator("main").inner_text())
     await page.locator(".cluster-internals summary").click()
     await expect(page.locator(".cluster-internals")).to_contain_text(
@@ -173,6 +175,105 @@ async def test_expiries_and_slow_lines_of_all_nodes_are_combined(
     }
     await expect(warnings).to_have_count(0)
     await expect(page.locator("[data-health=worn]")).to_contain_text(f"520 ms: {leader.id}. The next failure")
+
+
+def status_of(node_id: str, term: int, leader_id: str | None, index: int, matches: dict[str, int]) -> dict:
+    """Return a node's status. It reaches the nodes in `matches`, and a leader has their match indexes."""
+    leads = node_id == leader_id
+    members = [
+        {"id": id_, "api": id_, "url": "", "versions": [], "reachable": id_ in matches or id_ == node_id}
+        | {"match_index": matches.get(id_, index if id_ == node_id else 0) if leads else None}
+        for id_ in ("n1", "n2", "n3")
+    ]
+    role = "leader" if leads else "follower"
+    status = {"node_id": node_id, "role": role, "leader_id": leader_id, "term": term, "members": members}
+    return status | {"commit_index": index, "applied_index": index}
+
+
+async def test_lag_is_true_and_only_a_lasting_one_counts_as_behind(
+    unbundled: Node, open_page: OpenPage
+) -> None:
+    """n1 leads term 2 at entry 717. Each case gives n3's own status, and the leader's match index for it."""
+    page = await open_page(str(unbundled.client.make_url("/")))
+    cases = {
+        "cut off": (status_of("n3", 1, None, 716, {}), {}, [1, True]),
+        "deposed": (status_of("n3", 1, "n3", 716, {}), {"n3": 0}, [1, True]),
+        "follows a deposed leader": (status_of("n3", 1, "n2", 716, {"n2": 0}), {}, [1, True]),
+        "fetches a snapshot": (status_of("n3", 2, "n1", 17, {"n1": 0}), {"n3": 0}, [700, True]),
+        "under load": (status_of("n3", 2, "n1", 715, {"n1": 0}), {"n3": 715}, [2, False]),
+        "answered earlier": (status_of("n3", 2, "n1", 715, {"n1": 0}), {"n3": 717}, [0, False]),
+        "down since the election": (None, {"n3": 0}, [None, False]),
+    }
+    for name, (own, matches, expected) in cases.items():
+        answers = {"n1": status_of("n1", 2, "n1", 717, {"n2": 717} | matches)} | ({"n3": own} if own else {})
+        shown = await page.evaluate(
+            f"async (answers) => (await {READINGS}).picture(answers, 700).members[2]", answers
+        )
+        assert [shown["lag"], shown["isBehind"]] == expected, name
+
+
+async def test_cut_off_node_that_answers_is_shown_as_lagging_and_its_snapshot_is_listed(
+    cluster: ProcessCluster, open_page: OpenPage
+) -> None:
+    statuses = {
+        "n1": status_of("n1", 2, "n1", 717, {"n2": 717}),
+        "n2": status_of("n2", 2, "n1", 717, {"n1": 0}),
+        "n3": status_of("n3", 1, None, 716, {}),
+    }
+    verdict = {"state": "degraded", "may_fail": 0, "problems": [{"node_id": "n3", "kind": "down"}]}
+    kinds = {"n1": ["of-a-later-release", "started"], "n2": ["started"], "n3": ["snapshot", "started"]}
+    page = await open_page(cluster["n1"].url)
+
+    async def answer(route: Route) -> None:
+        (node_id,) = [node.id for node in cluster if route.request.url.startswith(f"{node.url}/")]
+        members = [each | {"url": cluster[each["id"]].url} for each in statuses[node_id]["members"]]
+        items = [
+            {"at": "2026-11-22T16:20:03Z", "kind": kind, "member_id": node_id} for kind in kinds[node_id]
+        ]
+        bodies = {
+            "cluster": statuses[node_id] | {"members": members},
+            "verdict": verdict,
+            "716": {"digest": "equal"},
+            "sightings": {"node_id": node_id, "items": items},
+        }
+        await route.fulfill(json=bodies[route.request.url.rpartition("/")[2]])
+
+    await page.route(re.compile("/api/v1/cluster"), answer)
+    await page.evaluate("location.hash = '#/cluster'")
+    await expect(page.locator(".health")).to_contain_text("Cut off from the leader: n3.")
+    await expect(page.locator("[data-copies=behind]")).to_have_text("lagging: n3the same up to entry 716")
+    await expect(member(page, "n3").locator(".lag:visible b")).to_have_text(["—", "1", "716", "1 entry"])
+    await expect(member(page, "n2").locator(".lag:visible b")).to_have_text(["—", "2", "717", "none"])
+    await expect(page.locator(".members p.warn:visible")).to_have_text(
+        ["Responds, but is cut off from the leader"]
+    )
+    await expect(page.locator(".sightings span")).to_have_text(["n3 caught up by a snapshot", "n1 started"])
+    await assert_accessible(page)
+
+
+async def test_screen_reloads_once_for_each_new_member_although_it_is_in_use(
+    cluster: ProcessCluster, open_page: OpenPage, closed_port: int
+) -> None:
+    """The second round repeats a rehearsal: the same node joins after the page was loaded without it."""
+    page = await open_page("about:blank", errors_allowed=("Content Security Policy",))
+    loads = []
+    page.on("load", loads.append)
+    await page.goto(f"{cluster.urls[0]}/#/cluster")
+    address = f"127.0.0.1:{closed_port}"
+    async with AsyncClient(cluster.urls) as client:
+        await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
+        for _ in range(2):
+            await expect(page.locator("li[data-member]")).to_have_count(3)
+            await page.keyboard.press("Shift")
+            await client.add_member("n4", raft=f"127.0.0.2:{closed_port}", api=address)
+            try:
+                await expect(page.locator("html")).to_have_attribute("data-members", re.compile(address))
+                await expect(page.locator(".sightings li").first).to_contain_text("n4 was added")
+            finally:
+                await client.remove_member("n4")
+            await expect(page.locator(".sightings li").first).to_contain_text("n4 was removed")
+            await page.reload()
+    assert len(loads) == 5
 
 
 async def test_leader_failure_and_recovery_are_shown(cluster: ProcessCluster, open_page: OpenPage) -> None:

@@ -12,6 +12,7 @@ from deskraft.client.cli.render import NodeView
 from deskraft.client.doctor import Examined, Node, findings
 from deskraft.client.models import Cluster, Diagnosis, Verdict
 from deskraft.wire.cluster import ConditionView, LinkFailureView
+from deskraft.wire.survey import Survey
 from tests.client.fake import cluster
 
 
@@ -129,6 +130,19 @@ def test_problem_reported_by_leader_degrades_verdict(fields: dict[str, Any], pro
     members[2] |= fields
     responses = views(3, n1={"members": members, "commit_index": 2009, "applied_index": 2009})
     assert str(verdict(responses)) == f"Degraded: 3 of 3 nodes; {problem}"
+
+
+@pytest.mark.parametrize(("reachable", "leader_id"), [(True, None), (True, "n1"), (False, "n2")])
+def test_lag_of_a_node_that_has_not_answered_the_new_leader_comes_from_its_own_status(reachable, leader_id):
+    members = cluster("n1", ["n1", "n2", "n3"])["members"]
+    members[2] |= {"match_index": 0, "reachable": reachable}
+    responses = views(
+        3,
+        n1={"members": members, "commit_index": 717, "applied_index": 717},
+        n3={"leader_id": leader_id, "commit_index": 716, "applied_index": 716},
+    )
+    survey = Survey(view.answer for view in responses)
+    assert survey.lag(survey.members[2]) == 1
 
 
 def own_verdict(node_id: str, **faults: Any) -> Verdict:

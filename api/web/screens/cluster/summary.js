@@ -2,7 +2,7 @@
 
 import { el, fill, icon, quietLine, refill } from "../../lib/dom.js";
 import { AUTHORITY_SETTING, NEW_AUTHORITY_PAGE, RENEWAL_PAGE } from "../../lib/facts.js";
-import { language, translate } from "../../lib/i18n.js";
+import { knows, language, translate } from "../../lib/i18n.js";
 import { localMoment, localText, timeName, zoneHere, zoneName } from "../../lib/time.js";
 
 const SHOWN_SIGHTINGS = 12;
@@ -88,10 +88,12 @@ function expiryText(kind, expiries) {
 
 /** Fill the list beside the verdict. `agreed` says whether the digests match at the log index `at`. */
 export function drawFacts(facts, now, agreed, at) {
-  const copies = agreed ?? "unknown";
-  const hint = copies !== "equal" && translate(`cluster.${copies}Hint`, { index: at });
+  const behindIds = now.members.filter((member) => member.isBehind).map((member) => member.id);
+  const copies = behindIds.length && agreed !== "differ" ? "behind" : (agreed ?? "unknown");
+  const hint = copies !== "equal" && translate(`cluster.${agreed ? copies : "unknown"}Hint`, { index: at });
+  const text = translate(`cluster.${copies}`, { who: behindIds.join(", ") });
   const leader = fact(translate("cluster.leaderTitle"), now.leaderId ?? translate("cluster.nobody"));
-  fill(facts, leader, fact(translate("cluster.digests"), translate(`cluster.${copies}`), hint, agreed));
+  fill(facts, leader, fact(translate("cluster.digests"), text, hint, copies));
 }
 
 /** Fill the folded list with the numbers that only an upgrade or a bug report needs. */
@@ -117,7 +119,9 @@ function fact(title, value, hint, copies) {
 export function drawSightings(box, { node_id: id, items }) {
   const zone = zoneHere();
   const hint = translate("cluster.seenHint", { id, zone: zoneName(zone, localText(Date.now(), zone)) });
-  const rows = items.slice(0, SHOWN_SIGHTINGS).map((sighting) => sightingRow(sighting, zone));
+  // A node of a later release may report other kinds.
+  const known = items.filter(({ kind }) => knows(`cluster.saw.${kind}`));
+  const rows = known.slice(0, SHOWN_SIGHTINGS).map((sighting) => sightingRow(sighting, zone));
   fill(box, quietLine(hint), el("ol", { class: "sightings plain" }, ...rows));
 }
 
