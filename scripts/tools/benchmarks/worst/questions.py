@@ -20,10 +20,12 @@ def full_answers(prefix: str, count: int = limits.MAX_QUESTIONS) -> Answers:
     return tuple(Answer(name, "я" * limits.MAX_ANSWER_CHARS) for name in names)
 
 
-@command(BookSeries, "with full answers", by=REGULAR)
 def _series(office: Office) -> BookSeries:
     items = wants_of(office, limits.MAX_SERIES_BOOKINGS, office.size.seats - 4, 1)
     return BookSeries("new", "FREQ=DAILY", False, items, answers=full_answers("new"))
+
+
+command(BookSeries, "with full answers", by=REGULAR)(_series)
 
 
 def _series_with_most_answers(office: Office) -> BookSeries:
