@@ -1,5 +1,7 @@
 """Tests of `deskraft assignment` against a fake node."""
 
+import pytest
+
 from tests.client.fake import BOOKING, FakeNode, ok, problem
 from tests.client.support.samples import ANN, SPACE, USERS
 from tests.client.support.shell import Shell
@@ -27,6 +29,7 @@ def test_assigning_fixed_desk_over_existing_bookings_requires_if_affected_option
     assert deskraft(*words[:-1], "someday").exit_code == 2
 
 
+@pytest.mark.slow
 def test_freeing_fixed_desk_for_a_day_needs_no_id_if_only_one_assignment_matches(
     deskraft: Shell, node: FakeNode
 ) -> None:

@@ -244,6 +244,7 @@ def test_report_prints_occupancy_table_heat_map_and_csv(
     assert deskraft("report", "--from", "soon").exit_code == 2
 
 
+@pytest.mark.slow
 def test_calendar_links_are_listed_created_and_deleted(deskraft: Shell, node: FakeNode) -> None:
     call = "/api/v1/me/calendars"
     feed = {

@@ -20,6 +20,7 @@ def test_schedule_without_keep_leaves_the_number_to_the_cluster(shell, node, opt
     assert request.body["backups"].get("keep") == kept
 
 
+@pytest.mark.slow
 def test_failures_are_named_once_and_do_not_fail_the_check(shell, trio):
     for number, fake in enumerate(trio, start=1):
         failures = [FAILURE | {"kind": "sink-failing", "node_id": f"n{number}", "subject": "mail"}]

@@ -97,6 +97,7 @@ def test_renewal_of_all_leaves_the_certificate_of_another_ca(folder: Path) -> No
     assert (folder / "site.pem").read_bytes() == pem
 
 
+@pytest.mark.slow
 def test_node_check_validates_certificate_without_starting(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from tests.client.fake import BOOKING, SPACE, FakeNode, no_content, ok, problem
 from tests.client.support.shell import Shell
 
@@ -64,6 +66,7 @@ def test_booking_subject_and_note_are_sent(shell: Shell, node: FakeNode) -> None
     ]
 
 
+@pytest.mark.slow
 def test_favourites_are_listed_added_and_removed(shell: Shell, node: FakeNode) -> None:
     shell("login", "ada")
     first = {"space_id": "hq", "seat_id": "A2", "seat_label": "By the window"}
@@ -78,6 +81,7 @@ def test_favourites_are_listed_added_and_removed(shell: Shell, node: FakeNode) -
     assert asked == [{"seats": [a1, a2]}, {"seats": []}]
 
 
+@pytest.mark.slow
 def test_users_with_delegated_access_are_listed_added_and_removed(shell: Shell, node: FakeNode) -> None:
     shell("login", "ada")
     node.on("GET /api/v1/me/deputies", ok({"deputies": [BOB], "represents": [BOB | {"login": "eve"}]}))

@@ -58,6 +58,7 @@ def test_log_in_book_history_log_out(shell: Shell, node: FakeNode) -> None:
     assert "log in with: deskraft login LOGIN" in result.stderr
 
 
+@pytest.mark.slow
 def test_device_token_survives_logout_but_not_account_erasure(shell: Shell, node: FakeNode) -> None:
     """The next login of the same user sends the device token. Erasing an account removes that user from the session file."""
     login = "POST /api/v1/auth/login"
@@ -183,6 +184,7 @@ def test_status_warns_of_two_leaders_and_differing_digests() -> None:
     assert warnings(views) == ["two leaders in term 3: n1 and n2", "digests differ at index 9: n1 and n2"]
 
 
+@pytest.mark.slow
 def test_exit_codes_distinguish_refusal_usage_and_no_node(shell: Shell, node: FakeNode) -> None:
     """The exit code is 1 for a refusal, 2 for wrong usage and 3 if no node responds, with or without --json."""
     node.on("POST /api/v1/auth/login", problem(401, "wrong-credentials"))
@@ -286,6 +288,7 @@ def test_every_level_of_help_has_examples(words: str, command: click.Command) ->
     ), "too wide"
 
 
+@pytest.mark.slow
 def test_no_help_text_has_a_date_that_expires() -> None:
     dated = [
         words
@@ -366,6 +369,7 @@ def test_status_watch_exits_cleanly_on_ctrl_c(node: FakeNode, tmp_path: Path) ->
     assert (process.returncode, errors) == (0, "")
 
 
+@pytest.mark.slow
 def test_help_loads_neither_server_code_nor_aiohttp() -> None:
     """Help, completion and usage errors need no network, and either import would double the start-up time."""
     program = """

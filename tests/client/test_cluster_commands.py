@@ -121,6 +121,7 @@ def test_remove_succeeds_when_retry_finds_member_gone(deskraft: Shell, node: Fak
     assert (result.exit_code, "deskraft cluster members" in result.stderr) == (1, True)
 
 
+@pytest.mark.slow
 def test_remove_and_replace_ask_for_confirmation_on_terminal(
     deskraft: Shell, node: FakeNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -179,6 +180,7 @@ def test_declaring_archive_segment_lost_requires_yes_option(deskraft, node):
     assert node.asked(call)[0].body == {"segment": 7, "force": False}
 
 
+@pytest.mark.slow
 def test_moving_member_removes_it_and_adds_it_at_new_addresses(deskraft: Shell, node: FakeNode) -> None:
     """Moving to the current addresses does nothing, and an address of another member is rejected."""
     gone = free_url().removeprefix("http://")
@@ -268,6 +270,7 @@ def test_snapshot_waits_for_writing_node_but_not_for_unready_one(deskraft, node,
     assert not_ready in result.stderr
 
 
+@pytest.mark.slow
 def test_reload_applies_to_all_members_or_one(deskraft: Shell, node: FakeNode) -> None:
     """The output lists the settings that need a restart, and names the member whose config file is invalid."""
     dead = free_url().removeprefix("http://")
@@ -288,6 +291,7 @@ def test_reload_applies_to_all_members_or_one(deskraft: Shell, node: FakeNode) -
     assert deskraft("cluster", "reload", "--node", "n9").exit_code == 2
 
 
+@pytest.mark.slow
 def test_members_shows_voter_status_and_incarnation(deskraft: Shell, node: FakeNode) -> None:
     result = cluster(
         "n1",
@@ -379,6 +383,7 @@ def test_invalid_join_options_exit_with_code_2(
     assert (result.exit_code, text in result.stderr) == (2, True), result.stderr
 
 
+@pytest.mark.slow
 def test_upgrade_command_lists_nodes_on_old_release_and_can_put_upgrade_on_hold(
     deskraft: Shell, node: FakeNode
 ) -> None:
@@ -402,6 +407,7 @@ def test_upgrade_command_lists_nodes_on_old_release_and_can_put_upgrade_on_hold(
     assert node.asked("POST /api/v1/cluster/upgrade")[0].body == {"held": True}
 
 
+@pytest.mark.slow
 def test_manual_shows_the_output_of_an_upgrade_to_this_release(deskraft: Shell, node: FakeNode) -> None:
     """The cluster of the manual's other samples is new, so it cannot be held at the previous version."""
     held = cluster("n1", [node.url.removeprefix("http://"), "h:2", "h:3"], version=VERSION - 1)

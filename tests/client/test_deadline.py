@@ -168,6 +168,7 @@ def test_write_whose_retry_runs_out_of_time_in_the_queue_has_an_unknown_outcome(
     assert (type(error), caller.transport.is_in_doubt(WRITE)) == (OutcomeUnknown, False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cut_off_count", [1, 2])
 @pytest.mark.parametrize("task_count", [3, 7])
 def test_busy_client_leaves_the_nearest_nodes_if_they_are_cut_off(caller, cut_off_count, task_count):
@@ -192,6 +193,7 @@ def test_busy_client_leaves_the_nearest_nodes_if_they_are_cut_off(caller, cut_of
     assert served_at[-1] > ends_at - 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("own_timeout_seconds", [None, 2, 1.6])
 def test_calls_keep_succeeding_under_lasting_overload(caller, own_timeout_seconds):
     caller.node.work_seconds = 0.4
@@ -224,10 +226,12 @@ def order_of_batch(caller):
     return order
 
 
+@pytest.mark.slow
 def test_calls_that_fit_their_deadline_are_served_in_order_of_arrival(caller):
     assert order_of_batch(caller) == [*range(14)] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("pause_seconds", "keeps_order"), [(0, False), (5, True)])
 def test_newest_call_goes_first_for_one_deadline_after_a_queued_call_ran_out(
     caller, pause_seconds, keeps_order
@@ -239,6 +243,7 @@ def test_newest_call_goes_first_for_one_deadline_after_a_queued_call_ran_out(
     assert (order_of_batch(caller) == [*range(14)] * 2) == keeps_order
 
 
+@pytest.mark.slow
 def test_cancellation_in_the_queue_and_timeout_of_an_unqueued_call_keep_the_order(caller):
     caller.node.work_seconds = 20
     caller.transport = Transport(caller.transport.servers, Random(1), attempt_seconds=10)
@@ -259,6 +264,7 @@ async def test_call_that_is_cancelled_as_it_gets_a_connection_passes_it_on():
     assert queue.free == 1
 
 
+@pytest.mark.slow
 def test_burst_stays_with_a_healthy_node(caller):
     nodes = caller.use_all_nodes(work_seconds=2.2)
     caller.gather(*(caller.transport.call(READ, 10) for _ in range(14)))

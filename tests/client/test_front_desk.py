@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from aiohttp import web
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok, problem
@@ -92,6 +93,7 @@ def test_staff_role_is_assigned_removed_and_shown(deskraft: Shell, node: FakeNod
     assert "staff of hq, loft" in deskraft("user", "show", "annie").stdout
 
 
+@pytest.mark.slow
 def test_booking_requests_are_listed_approved_and_declined(deskraft: Shell, node: FakeNode) -> None:
     waits = {name: ITEM[name] for name in ("id", "seat_id", "starts_at", "ends_at", "user", "note")}
     waits |= {"created_at": "2026-11-30T10:00:00+03:00", "lapses_at": "2026-12-01T09:30:00+03:00"}

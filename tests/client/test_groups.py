@@ -52,6 +52,7 @@ def test_group_members_are_added_and_dropped(deskraft: Shell, node: FakeNode) ->
     ]
 
 
+@pytest.mark.slow
 def test_zone_is_reserved_for_group_and_reopened(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok({**MANAGED, "space": {**SPACE, "zone_rules": [ATTIC]}}))
     node.on(f"PATCH {HQ}", ok(space_change()))
@@ -110,6 +111,7 @@ def test_changed_group_policy_keeps_its_precedence(deskraft: Shell, node: FakeNo
         assert sent[order.index(group)]["policy"] == {"gap_minutes": 9}
 
 
+@pytest.mark.slow
 def test_group_and_user_limits_are_set_and_cleared(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(MANAGED))
     node.on(f"PATCH {HQ}", ok(space_change()))
@@ -161,6 +163,7 @@ def test_group_and_user_limits_are_set_and_cleared(deskraft: Shell, node: FakeNo
     assert deskraft("space", "policy", "hq", "--inherit", "gap-minutes").exit_code == 2
 
 
+@pytest.mark.slow
 def test_cli_warns_when_change_lets_users_book_without_prepaid_passes(
     deskraft: Shell, node: FakeNode
 ) -> None:

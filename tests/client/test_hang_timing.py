@@ -77,6 +77,7 @@ def test_each_of_two_hung_nodes_is_left_as_soon_as_one(caller: Caller) -> None:
     assert caller.nodes[1].probes == 2  # Once as a witness, and once as a suspect.
 
 
+@pytest.mark.slow
 def test_slow_line_waits_for_no_single_witness(caller: Caller) -> None:
     for node in caller.nodes:
         node.round_trip_seconds = 0.3

@@ -37,6 +37,7 @@ def test_nodes_accept_files_generated_by_init(tmp_path: Path, hosts: str) -> Non
     assert (folder / "environment").stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.slow
 def test_init_prints_when_the_certificates_expire(tmp_path: Path) -> None:
     printed = init(tmp_path, THREE).stderr
     ends_at = Certificates.load(load_config(tmp_path / "cluster.yml"), "n1").ends()["tls"]
@@ -44,6 +45,7 @@ def test_init_prints_when_the_certificates_expire(tmp_path: Path) -> None:
     assert "docs/operating/runbook/certificate.md" in printed
 
 
+@pytest.mark.slow
 def test_init_issues_certificates_for_an_internationalised_public_url(tmp_path):
     made = init(tmp_path, f"{THREE} --public-url https://пример.рф")
     assert made.exit_code == 0, made.output
@@ -51,6 +53,7 @@ def test_init_issues_certificates_for_an_internationalised_public_url(tmp_path):
     assert Authority.open(tmp_path / "certs").renew("n1", 1).hosts == ("10.0.0.1", "xn--e1afmkfd.xn--p1ai")
 
 
+@pytest.mark.slow
 def test_init_prints_the_lines_that_set_servers_and_authority(tmp_path):
     folder = tmp_path / "my cluster"
     lines = [
@@ -65,6 +68,7 @@ def test_init_prints_the_lines_that_set_servers_and_authority(tmp_path):
     ]
 
 
+@pytest.mark.slow
 def test_init_writes_folder_for_each_host_without_other_keys(tmp_path: Path) -> None:
     assert init(tmp_path, THREE).exit_code == 0
     folder = tmp_path / "members/n2"
@@ -103,6 +107,7 @@ def test_init_does_not_overwrite_existing_files(tmp_path: Path, name: str) -> No
     assert [file.read_text() for file in tmp_path.iterdir()] == ["mine"]
 
 
+@pytest.mark.slow
 def test_init_writes_registration_mode_or_warns_if_omitted(tmp_path: Path) -> None:
     chosen = init(tmp_path / "a", f"{THREE} --registration invitation")
     assert chosen.exit_code == 0 and "Warning" not in chosen.stderr
@@ -117,6 +122,7 @@ def test_init_writes_registration_mode_or_warns_if_omitted(tmp_path: Path) -> No
     assert init(tmp_path, "--another --registration open").exit_code == 2
 
 
+@pytest.mark.slow
 def test_init_takes_ports_from_hosts(tmp_path: Path) -> None:
     made = init(tmp_path, "--host a:443 --host a:8002 --host b:81:71 --host [::4]:82 --host 2001:db8::5:80")
     assert made.exit_code == 0, made.output

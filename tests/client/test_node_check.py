@@ -56,6 +56,7 @@ def test_config_accepts_unquoted_opening_hours(check, tmp_path: Path) -> None:
     assert not (tmp_path / "data").exists()
 
 
+@pytest.mark.slow
 def test_check_rejects_space_with_too_many_seats(check) -> None:
     status, error = check(seats=", ".join(f"S{number}" for number in range(1001)))
     assert status == 2 and "seats: 1001 seats; a space can have at most 1000" in error

@@ -62,6 +62,7 @@ def test_server_option_access_token_and_command_about_one_node_never_fall_back(o
     assert node.seen == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("node_id", "name"), [("n2", "other"), ("n1", "demo")])
 def test_another_node_at_a_remembered_address_gets_no_secret(orphan, node, short_deadline, node_id, name):
     shell, urls = orphan

@@ -76,6 +76,7 @@ def test_dead_letters_are_shown(deskraft: Shell, node: FakeNode) -> None:
     assert deskraft("sink", "letters", "mail").stdout == "No dead letters of mail.\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("act", "sure", "text"), [("replay", (), "Retried"), ("drop", ("--yes",), "Deleted")]
 )

@@ -184,6 +184,7 @@ FIELDS: list[dict[str, Any]] = [
 ]
 
 
+@pytest.mark.slow
 def test_seat_fields_are_added_changed_and_removed(deskraft: Shell, node: FakeNode) -> None:
     """Other fields keep their order, and If-Match prevents overwriting a concurrent change."""
     managed = MANAGED | {"space": SPACE | {"seat_fields": FIELDS}}
@@ -215,6 +216,7 @@ def test_custom_seat_field_values_are_parsed_according_to_field_type(deskraft: S
     assert asked.body["fields"] == {"standing": True, "screen": 27, "side": "27", "old": None}
 
 
+@pytest.mark.slow
 def test_floor_plan_picture_is_uploaded_removed_and_downloaded(
     deskraft: Shell, node: FakeNode, tmp_path: Path
 ) -> None:

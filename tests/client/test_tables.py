@@ -86,6 +86,7 @@ def test_invalid_import_lines_are_reported_with_exit_code_1(
     assert json.loads(answer.stdout)["lines"] == [WRONG[0] | {"question": "", "choices": []}]
 
 
+@pytest.mark.slow
 def test_ambiguous_import_row_prompts_on_terminal_or_else_prints_option_to_resolve_it(
     deskraft: Shell, node: FakeNode, tmp_path: Path, monkeypatch
 ) -> None:

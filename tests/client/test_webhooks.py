@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from tests.client.fake import FakeNode, no_content, ok, problem
 from tests.client.support.samples import AT, HOOK, HOOK_SECRET, HOOKS
 from tests.client.support.shell import Shell
@@ -35,6 +37,7 @@ def test_webhooks_are_listed_and_shown(deskraft: Shell, node: FakeNode) -> None:
     assert json.loads(deskraft("webhook", "show", "w-1", "--json").stdout)["told_through"] == "12.0"
 
 
+@pytest.mark.slow
 def test_webhook_is_changed_paused_resumed_and_removed(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"PATCH {HOOKS}/w-1", ok(HOOK))
     node.on(f"DELETE {HOOKS}/w-1", no_content)

@@ -107,6 +107,7 @@ def test_drive_that_refuses_chmod_and_hard_links_is_named(drive, demo, monkeypat
     assert CAUSE in demo(drive / "demo")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("chmod", "warns"), [("os.chmod", False), ("lambda path, _: chmod(path, 0o777)", True)]
 )

@@ -112,6 +112,7 @@ def test_send_window_never_limits_up_to_date_follower() -> None:
     assert 4 * WINDOW_BYTES < MAX_UNSENT_BYTES
 
 
+@pytest.mark.slow
 def test_log_retained_after_snapshot_is_bounded_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
     """A limit on the entry count is not enough: 2,000 entries of the maximum size would take 2.5 GB of memory."""
     monkeypatch.setattr(core_module, "TRIM_BEHIND_BYTES", 10 * ENTRY)
@@ -246,6 +247,7 @@ def show_after_resuming(core: Core, peer_id: str, index: int) -> None:
     core.elections.sync_visible_peers()
 
 
+@pytest.mark.slow
 @with_and_without_fix
 @pytest.mark.usefixtures("trims_closely")
 def test_learner_continues_with_the_log_that_was_held_during_its_fetch(guarded: bool) -> None:
@@ -319,6 +321,7 @@ def test_small_entries_are_throttled_by_count() -> None:
     assert throttle.admitted(tail, log, log.last_index, 0.0) == len(tail)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "entry_bytes"), [(50_000, 1_300), (200_000, 300)])
 def test_long_log_of_small_entries_is_sent_within_30_seconds(count: int, entry_bytes: int) -> None:
     """The two cases are the longest log between two snapshots and the longest log retained during a snapshot transfer."""
@@ -332,12 +335,14 @@ def test_long_log_of_small_entries_is_sent_within_30_seconds(count: int, entry_b
     assert sent == len(log)
 
 
+@pytest.mark.slow
 def test_follower_needed_for_quorum_is_not_throttled(throttled: tuple[Table, Core, Core]) -> None:
     table, leader, lagging = throttled
     table.crash("n2")
     assert write_until_caught_up(table, leader, lagging, 10) < 1.5
 
 
+@pytest.mark.slow
 def test_leadership_can_be_transferred_to_throttled_follower(throttled: tuple[Table, Core, Core]) -> None:
     """The leadership transfer succeeds even though clients keep writing."""
     table, leader, lagging = throttled
@@ -393,6 +398,7 @@ def test_follower_that_falls_behind_again_is_throttled_again(throttled: tuple[Ta
     assert leader.applied_index - lagging.applied_index > ENTRIES / 2
 
 
+@pytest.mark.slow
 @with_and_without_fix
 def test_unbounded_replication_window_is_detected(guarded: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(guards, "WINDOW_BYTES", WINDOW)

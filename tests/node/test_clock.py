@@ -78,6 +78,7 @@ def test_cut_off_node_keeps_the_majoritys_time_instead_of_its_own_fast_clock(pee
     assert clock.now_ms() == EPOCH_MS + 70_000
 
 
+@pytest.mark.slow
 def test_cluster_resumes_after_long_shutdown() -> None:
     """Members cannot measure their downtime, so a clock jump below `MAX_LEAP_DAYS` is accepted."""
     table = Table()

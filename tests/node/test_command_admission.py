@@ -121,6 +121,7 @@ def test_command_burst_creates_slow_to_apply_entry_if_admission_limits_are_disab
     assert max(cluster.entry_ms.values()) > 200
 
 
+@pytest.mark.slow
 def test_accounts_limit_on_commands_in_flight_resets_after_idle_period(monkeypatch):
     cluster = Cluster(monkeypatch)
     cluster.results(cluster.send("eve", ordinary(0.05), 300))
@@ -129,6 +130,7 @@ def test_accounts_limit_on_commands_in_flight_resets_after_idle_period(monkeypat
     assert max(cluster.entry_ms.values()) == 22 * INITIAL_WINDOW
 
 
+@pytest.mark.slow
 def test_unauthenticated_commands_share_one_admission_quota(monkeypatch):
     cluster = Cluster(monkeypatch)
     cluster.results(cluster.send("login:{}", ordinary(22), 50, session=""))
@@ -143,6 +145,7 @@ def test_cheap_commands_of_one_account_are_batched(monkeypatch):
     assert (cluster.leader.applied_index - index, cluster.table.now) == (2, started_at)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scope", ["eve", "user{}"])
 @pytest.mark.parametrize("command", [bulk(8), ordinary(8)], ids=["bulk", "ordinary"])
 def test_commands_exceeding_entrys_work_budget_rarely_need_second_log_entry(monkeypatch, scope, command):

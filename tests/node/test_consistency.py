@@ -43,6 +43,7 @@ def test_member_with_corrupted_row_stops(
     assert table.execute(right[0], 900, register("later")).ok
 
 
+@pytest.mark.slow
 def test_corrupted_row_is_detected_in_idle_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
     """The applied index of an idle cluster does not advance, so members periodically compare their states at the same index."""
     monkeypatch.setattr(consistency_check, "CHECK_AT_REST_SECONDS", 5.0)
@@ -59,6 +60,7 @@ def test_corrupted_row_is_detected_in_idle_cluster(monkeypatch: pytest.MonkeyPat
     assert table.core("n1").applied_index == index
 
 
+@pytest.mark.slow
 def test_no_member_stops_without_majority_checksum(monkeypatch: pytest.MonkeyPatch) -> None:
     """If all three states differ, any of them may be correct, so every member raises an alarm and none stops."""
     table = table_with_frequent_checks(3, monkeypatch)
@@ -69,6 +71,7 @@ def test_no_member_stops_without_majority_checksum(monkeypatch: pytest.MonkeyPat
     assert all("disagree about the state" in core.alarm for core in table.cores())
 
 
+@pytest.mark.slow
 def test_restarted_member_takes_part_in_next_state_comparison(monkeypatch: pytest.MonkeyPatch) -> None:
     """Corruption on a restarted member is detected at the next comparison index that all members share."""
     table = table_with_frequent_checks(3, monkeypatch)
@@ -131,6 +134,7 @@ def test_checksum_from_replaced_disk_does_not_count_towards_majority(monkeypatch
     assert core.alarm == ""
 
 
+@pytest.mark.slow
 def test_state_hashing_speeds_up_as_next_checksum_comparison_nears() -> None:
     table = Table(1)
     core = table.bootstrapped("n1")

@@ -57,6 +57,7 @@ def test_corrupt_leader_and_its_copy_do_not_stop_the_healthy_member(restarted, m
         assert_tie(table, "n1 and n3 (a copy of n1) against n2")
 
 
+@pytest.mark.slow
 def test_copy_of_a_wrong_digest_does_not_stop_the_healthy_member(monkeypatch):
     table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
@@ -73,6 +74,7 @@ def test_copy_of_a_wrong_digest_does_not_stop_the_healthy_member(monkeypatch):
     assert table.core("n2").digests.alarm
 
 
+@pytest.mark.slow
 def test_copy_shares_the_alarm_before_its_first_comparison(monkeypatch):
     table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
@@ -82,6 +84,7 @@ def test_copy_shares_the_alarm_before_its_first_comparison(monkeypatch):
     assert_tie(table, "n1 against n2")
 
 
+@pytest.mark.slow
 def test_healthy_leader_and_its_copy_tie_with_a_corrupt_member(monkeypatch):
     table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
@@ -116,6 +119,7 @@ def test_three_healthy_members_stop_a_corrupt_member_and_its_copy(monkeypatch):
     assert {core.node_id: core.alarm for core in table.cores()} == {"n2": "", "n3": "", "n5": ""}
 
 
+@pytest.mark.slow
 def test_copy_that_has_agreed_with_another_member_counts_also_after_a_restart(monkeypatch):
     table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")
@@ -132,6 +136,7 @@ def test_copy_that_has_agreed_with_another_member_counts_also_after_a_restart(mo
     assert {core.node_id: core.alarm for core in table.cores()} == {"n1": "", "n3": ""}
 
 
+@pytest.mark.slow
 def test_copies_of_one_source_are_confirmed_when_all_members_agree(monkeypatch):
     table = table_with_frequent_checks(3, monkeypatch)
     table.crash("n3")

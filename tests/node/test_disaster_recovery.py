@@ -111,6 +111,7 @@ def test_recovery_is_refused_if_majority_survives_in_directories_not_given_as_so
     assert sorted(data.iterdir()) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("other", [2, 4], ids=["in cluster.yml", "joined later"])
 def test_recovery_prefers_longer_log_found_in_data_directory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, other: int
@@ -264,6 +265,7 @@ def test_diverged_majority_is_recovered_because_it_cannot_start(tmp_path: Path) 
     assert best_survivor(folders, SEGMENT_BYTES)[1].node_id == "n2"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("other", ["damaged", "empty"])
 def test_diverged_directory_is_used_with_a_warning_if_no_other_has_intact_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, other: str
@@ -281,6 +283,7 @@ def test_diverged_directory_is_used_with_a_warning_if_no_other_has_intact_data(
     assert (report.bookings, report.diverged) == (1, "")
 
 
+@pytest.mark.slow
 def test_recovery_names_the_marks_in_json(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     folder = diverged_directory(tmp_path / "data", 1, 1)
     result = recover(tmp_path, monkeypatch, "data", "--json")

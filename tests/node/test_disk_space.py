@@ -91,6 +91,7 @@ class Desks(Table):
         self.run(0.5)
 
 
+@pytest.mark.slow
 def test_only_commands_that_grow_state_are_rejected_when_quorum_is_low_on_disk() -> None:
     """The command is rejected before it is logged, so a retry with the same idempotency key succeeds once space is free."""
     desks = Desks()
@@ -131,6 +132,7 @@ def test_forwarded_commands_without_request_ids_raise_protocol_error() -> None:
         desks.core(desks.first).receive(desks.others[0], forward)
 
 
+@pytest.mark.slow
 def test_possibly_logged_command_fails_as_unknown_when_disks_fill() -> None:
     """The first attempt was lost with its connection and may have been logged, so the node cannot report that nothing was done."""
     desks = Desks()

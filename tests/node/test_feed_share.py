@@ -90,6 +90,7 @@ def test_flooding_account_is_unblocked_when_webhook_catches_up_is_paused_or_day_
     assert office.send(CHANGE, "eve")
 
 
+@pytest.mark.slow
 def test_admin_may_flood_event_feed_and_other_users_can_still_book() -> None:
     office = LaggingOffice()
     assert office.flood("root", owner="ann") == FEED
@@ -97,6 +98,7 @@ def test_admin_may_flood_event_feed_and_other_users_can_still_book() -> None:
     assert office.flood("ann", rounds=5) == 5
 
 
+@pytest.mark.slow
 def test_user_flooding_event_feed_on_behalf_of_another_is_rejected_but_other_is_not() -> None:
     office = LaggingOffice()
     assert office.send(SetDeputies(("eve",)), "ann")

@@ -74,6 +74,7 @@ def test_refusal_of_resent_command_is_reported_as_unknown(table: Table) -> None:
     assert resend_around_promotion(table) == "unknown"
 
 
+@pytest.mark.slow
 def test_simulator_notices_a_node_that_reports_such_a_refusal(table: Table, monkeypatch) -> None:
     monkeypatch.setattr(refusals, "PROVISIONAL", frozenset())
     assert resend_around_promotion(table) == "forbidden"
@@ -82,6 +83,7 @@ def test_simulator_notices_a_node_that_reports_such_a_refusal(table: Table, monk
         Clients.settle_refusals(SimpleNamespace(operations=[operation]), table.core("n1").state)
 
 
+@pytest.mark.slow
 def test_attempt_that_arrives_after_its_refused_retry_is_not_logged(table: Table) -> None:
     table.hold = lambda a, _b, message: a == "n2" and isinstance(message, m.Forward)
     send(table, "n2", 50, TEAM, "ann")

@@ -134,6 +134,7 @@ def test_follower_processes_each_entry_in_one_raft_loop_iteration() -> None:
     assert node.turn_due
 
 
+@pytest.mark.slow
 def test_read_during_fourth_voter_promotion_sees_follower_commit():
     table = Table()
     table.maintains_links = True

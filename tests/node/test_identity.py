@@ -61,6 +61,7 @@ def test_each_new_data_directory_gets_unique_disk_id() -> None:
     assert len({identified(SimDisk(random.Random(0))).incarnation for _ in range(20)}) == 20
 
 
+@pytest.mark.slow
 def test_bit_flip_or_truncation_of_identity_file_is_detected() -> None:
     """A flipped bit must stop the member, instead of being read as a different disk, membership or owner."""
     disk = SimDisk(random.Random(0))

@@ -148,6 +148,7 @@ def test_keepalives_do_not_delay_election_after_closed_connection() -> None:
     assert any(isinstance(message, m.PreVote) for _, message in bench.sent)
 
 
+@pytest.mark.slow
 async def test_idle_follower_becomes_unready_soon_after_losing_leader(trio: Trio) -> None:
     await trio.start()
     await trio.bootstrapped()

@@ -158,6 +158,7 @@ def test_distant_member_is_elected_beside_a_higher_ranked_member_of_0_9_0(monkey
     assert table.run(3.0, table.core("n1").own_term_applied)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("members", [3, 5])
 @pytest.mark.parametrize("absence", ["restart", "partition", "delay"])
 def test_distant_minority_returns_without_deposing_the_leader(members: int, absence: str) -> None:

@@ -60,6 +60,7 @@ def test_returning_reader_gets_count_and_newest_lines(pipe):
     assert read_numbers(reader, LINES) == buffer.dropped_lines > 0
 
 
+@pytest.mark.slow
 def test_slow_reader_gets_last_line_without_backlog(pipe, monkeypatch):
     monkeypatch.setattr(log_buffer, "BACKLOG_SECONDS", 0.01)
     buffer, reader = pipe

@@ -65,6 +65,7 @@ def test_leader_stays_while_long_messages_arrive_on_a_usable_line(table, routes)
     assert all(table.core(receiver).reachable(sender) for sender, receiver in routes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("routes", [FROM_LEADER, TO_LEADER], ids=["from", "to"])
 @pytest.mark.parametrize("bytes_per_second", [100, 25_000])
 def test_leader_whose_line_becomes_nearly_dead_is_replaced_within_ten_seconds(
@@ -81,6 +82,7 @@ def test_leader_is_replaced_after_an_election_timeout_once_its_bytes_stop(table)
     assert table.run(ELECTION_SECONDS[1], lambda: is_replaced(table))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_line_clear", [True, False])
 def test_patience_starts_afresh_only_when_no_message_is_unfinished(table, is_line_clear):
     for _ in range(2):
@@ -92,6 +94,7 @@ def test_patience_starts_afresh_only_when_no_message_is_unfinished(table, is_lin
     assert table.leads("n1") == is_line_clear
 
 
+@pytest.mark.slow
 def test_redial_starts_the_patience_afresh(table):
     """The old connection's last message stays unfinished for ever, so no read reports its end."""
     follower = table.core("n2")
@@ -125,6 +128,7 @@ def test_long_message_of_a_former_leader_does_not_delay_the_election(table):
     assert is_replaced(table)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sends_long_message", [False, True])
 @pytest.mark.parametrize("reports", [True, False])
 def test_peer_counts_for_the_quorum_unless_it_reports_that_it_does_not_hear(

@@ -44,6 +44,7 @@ def test_events_are_delivered_once_and_cursor_advances() -> None:
     assert (world.state.index, desk.commands) == (index, commands), "waiting costs no entries"
 
 
+@pytest.mark.slow
 def test_confirmation_code_mail_skips_backlog_and_is_sent_once() -> None:
     world = World()
     desk = Desk(world, wants={"mail": lambda *_: True})
@@ -145,6 +146,7 @@ def test_rejected_event_becomes_dead_letter_without_retry() -> None:
     assert len(desk.tried) == 1
 
 
+@pytest.mark.slow
 def test_unreachable_destination_adds_no_log_entries_and_gets_its_events_later() -> None:
     world = with_hooks("hook")
     places = [book(world) for _ in range(30)]

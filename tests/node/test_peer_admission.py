@@ -236,6 +236,7 @@ async def test_moved_peer_is_dialled_at_its_advertised_address(net: Net) -> None
     await until(lambda: "n2" in one.up)
 
 
+@pytest.mark.slow
 async def test_moved_peer_is_found_although_another_program_listens_at_its_old_address(net: Net) -> None:
     async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0) as other:
         one = await net.end("n1", addresses={**net.addresses, "n2": other.sockets[0].getsockname()})

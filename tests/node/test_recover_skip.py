@@ -123,6 +123,7 @@ def test_recovery_skip_list_must_name_exactly_the_operations_that_raise(tmp_path
     assert list(recovered(folders, skip=both).state.bookings.by_id) == ["b0", "good"]
 
 
+@pytest.mark.slow
 def test_successful_command_cannot_be_skipped(tmp_path):
     folders, last = members(tmp_path, with_a_bad_booking)
     for position in ((last, 0), (last, 99), (last + 1, 0)):
@@ -130,6 +131,7 @@ def test_successful_command_cannot_be_skipped(tmp_path):
             best_survivor(folders, SEGMENT_BYTES, skip={position})
 
 
+@pytest.mark.slow
 def test_recovery_error_truncates_long_list_of_failing_operations(tmp_path, monkeypatch):
     folders, last = members(tmp_path, lambda w: w.batch(*(booking(w, f"bad{n}", n) for n in range(1, 5))))
     plant_in_booking(monkeypatch)

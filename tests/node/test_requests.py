@@ -1,5 +1,7 @@
 """Unit tests of `PendingCommands`: its memory use is bounded by the pending commands, with or without a leader."""
 
+import pytest
+
 from deskraft.node.raft.messages import Message, Refused
 from deskraft.node.raft.proposals import MAX_PENDING, PendingCommands
 from tests.node.support.controls import planted, with_and_without_fix
@@ -52,6 +54,7 @@ def test_abandoned_commands_error_code_depends_on_whether_it_was_sent() -> None:
     assert len(desk.sent) == 1
 
 
+@pytest.mark.slow
 @with_and_without_fix
 def test_leaked_expired_request_ids_are_detected(guarded: bool) -> None:
     def done(self: PendingCommands, request_id: int) -> bool:

@@ -62,6 +62,7 @@ async def test_member_knows_the_time_only_once_it_has_heard_a_majority(trio: Tri
     assert member.knows_time()
 
 
+@pytest.mark.slow
 async def test_moved_member_is_dialled_at_its_address_in_the_log(trio: Trio) -> None:
     await trio.start()
     await trio.bootstrapped()
@@ -80,6 +81,7 @@ async def test_moved_member_is_dialled_at_its_address_in_the_log(trio: Trio) -> 
         await wait_until(dialled.is_set, "a founder dials the new address")
 
 
+@pytest.mark.slow
 async def test_snapshots_keep_the_replay_at_a_restart_short(
     trio: Trio, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -96,6 +98,7 @@ async def test_snapshots_keep_the_replay_at_a_restart_short(
     assert member.statistics().snapshots_written <= 5
 
 
+@pytest.mark.slow
 async def test_every_member_writes_the_postponed_snapshot_without_another_write(
     trio: Trio, monkeypatch: pytest.MonkeyPatch
 ) -> None:

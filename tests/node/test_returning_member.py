@@ -66,6 +66,7 @@ def test_member_loads_one_snapshot_and_the_log_is_then_trimmed(
     assert entries_in_memory(table) < 10
 
 
+@pytest.mark.slow
 def test_gap_larger_than_the_snapshot_is_not_retained(table: Table) -> None:
     write(table, 10)
     snapshot(table, "n1", "n2")
@@ -75,6 +76,7 @@ def test_gap_larger_than_the_snapshot_is_not_retained(table: Table) -> None:
     assert loads_on_return(table) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limit", "value"),
     [("MIN_SPARED_SNAPSHOT_BYTES", 1 << 20), ("MAX_HELD_ENTRIES", 5), ("MAX_HELD_BYTES", 100)],
@@ -89,6 +91,7 @@ def test_gap_beyond_a_limit_is_not_retained(
     assert loads_on_return(table) == 2
 
 
+@pytest.mark.slow
 def test_removing_the_absent_member_releases_its_entries(table: Table) -> None:
     write(table, 10)
     snapshot(table, "n1", "n2")
@@ -98,6 +101,7 @@ def test_removing_the_absent_member_releases_its_entries(table: Table) -> None:
     assert entries_in_memory(table) < 10
 
 
+@pytest.mark.slow
 def test_purge_of_erased_data_drops_the_retained_entries(table: Table) -> None:
     write(table, 10)
     table.run(0.2)

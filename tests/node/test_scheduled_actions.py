@@ -55,6 +55,7 @@ def test_idle_cluster_appends_no_entries() -> None:
     assert [core.applied_index for core in table.cores()] == [index] * 3
 
 
+@pytest.mark.slow
 def test_due_scheduled_action_is_applied_by_one_log_entry(ends: list[tuple[int, int]]) -> None:
     table = Table()
     leader = somebody_waits(table)

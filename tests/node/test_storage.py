@@ -110,6 +110,7 @@ def test_restart_combines_snapshot_with_later_journal_entries(disk: Disk) -> Non
     assert again.state.checksum() == some_state(40).checksum()
 
 
+@pytest.mark.slow
 def test_compaction_keeps_journal_needed_by_older_snapshot(disk: Disk) -> None:
     """If the newest snapshot is removed, the previous snapshot and the journal still contain all data."""
     opened = reopened(disk)
@@ -176,6 +177,7 @@ def test_received_snapshot_overrides_conflicting_journal_on_restart(disk: Disk) 
         assert again.journal.vote is None, "the vote of term 2 is not one of term 5"
 
 
+@pytest.mark.slow
 def test_data_directory_is_locked_to_one_process(tmp_path: Path) -> None:
     """A second process would overwrite the first one's files, so it is refused until the first releases the lock."""
     held = RealDisk(tmp_path)
@@ -405,6 +407,7 @@ def test_crash_during_snapshot_install_leaves_old_log_or_snapshot(seed: int) -> 
     pytest.fail("it never finished")
 
 
+@pytest.mark.slow
 def test_crash_while_restart_completes_snapshot_install_is_safe() -> None:
     """The restart that completes an interrupted install also crashes at each system call, and the next start still recovers the snapshot."""
     source = reopened(other := SimDisk(random.Random(2)))

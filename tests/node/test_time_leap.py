@@ -82,6 +82,7 @@ def test_flag_permits_one_leap_to_about_today() -> None:
     assert leap_alarm(state, TODAY_MS + (MAX_LEAP_DAYS + 1) * DAY_MS)
 
 
+@pytest.mark.slow
 def test_script_without_flag_is_warned_and_the_named_command_cures_it() -> None:
     result = deskraft(RESTORE)
     assert result.exit_code == 0
@@ -92,6 +93,7 @@ def test_script_without_flag_is_warned_and_the_named_command_cures_it() -> None:
     assert not leap_alarm(new_state(), TODAY_MS)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("at_terminal")
 def test_restore_asks_at_a_terminal_and_changes_nothing_without_a_yes() -> None:
     declined = deskraft(RESTORE, "\n")
@@ -100,6 +102,7 @@ def test_restore_asks_at_a_terminal_and_changes_nothing_without_a_yes() -> None:
     assert not leap_alarm(new_state(), TODAY_MS)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("at_terminal")
 def test_restore_with_yes_neither_asks_nor_permits_the_leap() -> None:
     result = deskraft(f"{RESTORE} --yes", "y\n")
@@ -108,6 +111,7 @@ def test_restore_with_yes_neither_asks_nor_permits_the_leap() -> None:
     assert leap_alarm(new_state(), TODAY_MS)
 
 
+@pytest.mark.slow
 def test_flag_permits_nothing_for_recent_data(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(time, "time_ns", lambda: (NOW_MS + MAX_LEAP_DAYS * DAY_MS) * 1_000_000)
     assert json.loads(deskraft(f"{RESTORE} --allow-time-leap --json").stdout)["time_leap"] is None
@@ -115,6 +119,7 @@ def test_flag_permits_nothing_for_recent_data(monkeypatch: pytest.MonkeyPatch) -
     assert "Start them as usual" in deskraft("cluster recover --from data --yes --allow-time-leap").stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("survivors", "options", "typed", "expected"),
     [

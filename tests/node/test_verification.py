@@ -273,6 +273,7 @@ def test_backup_round_trips_and_verifies(backup: tuple[Path, World]) -> None:
     assert examined.proved and (examined.index, examined.bookings) == (world.state.index, 1)
 
 
+@pytest.mark.slow
 def test_truncated_corrupted_or_extended_backup_is_detected(backup: tuple[Path, World]) -> None:
     path, _ = backup
     data = path.read_bytes()
@@ -372,6 +373,7 @@ def test_backup_in_old_format_0_fails_with_error_that_names_the_restore_command(
     assert "deskraft cluster restore" in examine_backup(path, KEY).faults[0]
 
 
+@pytest.mark.slow
 def test_restore_creates_member_directories_of_new_cluster(
     backup: tuple[Path, World], tmp_path: Path
 ) -> None:
@@ -441,6 +443,7 @@ def test_errors_for_modified_backup_match_the_manual(backup: tuple[Path, World])
         assert f"| `{message}` |" in manual
 
 
+@pytest.mark.slow
 def test_each_restore_of_same_backup_gets_new_cluster_id(backup: tuple[Path, World], tmp_path: Path) -> None:
     path, _ = backup
     first = backups.restore_cluster(path, config(tmp_path / "one"), KEY)

@@ -48,6 +48,7 @@ def test_scenario_count_meets_minimum() -> None:
     assert len(all_scenarios()) >= LEAST_SCENARIOS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["exactly_once", "snapshot_resume", "figure_8_replaced"])
 def test_scenario_is_deterministic(name: str) -> None:
     """Two runs produce the same messages at the same simulated times."""
@@ -60,6 +61,7 @@ def test_scenario_is_deterministic(name: str) -> None:
 # Scenarios must fail when a safeguard is removed.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "tamper"), CONTROLS, ids=lambda value: getattr(value, "__name__", value))
 def test_scenario_fails_without_its_safeguard(name: str, tamper: Tamper) -> None:
     with pytest.raises(ScenarioError):

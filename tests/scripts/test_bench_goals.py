@@ -102,6 +102,7 @@ def test_latency_is_judged_only_at_a_fixed_rate() -> None:
     assert [target.met for target in targets] == [True, False]
 
 
+@pytest.mark.slow
 def test_last_release_is_compared_from_its_wheel_unless_a_commit_is_given(tmp_path: Path) -> None:
     assert paired.names_of_nodes(benchmark.parse(["--against", "HEAD"])) == [OURS, "HEAD"]
     _, release = paired.names_of_nodes(benchmark.parse(["--case", "office"]))

@@ -95,6 +95,7 @@ def test_missing_wheels_are_named_before_installing(
     assert ("package index" in str(failure.value)) != lacks_wheels
 
 
+@pytest.mark.slow
 def test_installation_overrides_pips_user_setting(tmp_path, monkeypatch):
     """In a virtual environment, pip refuses `user = true` even for a dry run without packages."""
     (tmp_path / "pip.conf").write_text("[install]\nuser = true\n")
@@ -132,6 +133,7 @@ def test_terminal_shows_newest_line_in_place_and_erases_it(capsys, monkeypatch):
     assert capsys.readouterr().out == "» installing a\n\x1b[K  Collecting a\r\x1b[K  no route to \r\x1b[K\r"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "programs"),
     [

@@ -15,6 +15,7 @@ def test_paths_listed_by_nightly_run_exist() -> None:
     assert [path for path in named if not (run.ROOT / path).exists()] == []
 
 
+@pytest.mark.slow
 def test_lighthouse_runs_only_on_demand() -> None:
     assert run._arguments([]).parts == [
         "planted",
@@ -70,6 +71,7 @@ def test_summary_of_a_part_has_each_of_its_pytest_runs(tmp_path, monkeypatch) ->
     assert part.summary == "1 failed; 2 passed"
 
 
+@pytest.mark.slow
 def test_interrupted_part_is_not_judged(tmp_path, monkeypatch, capsys) -> None:
     def interrupt(*_, **__):
         raise KeyboardInterrupt
@@ -96,6 +98,7 @@ def test_report_names_a_search_that_got_only_its_minimum(
     assert [part["got_only_minimum"] for part in parts] == [False, is_short]
 
 
+@pytest.mark.slow
 def test_no_part_starts_more_workers_than_cores(tmp_path, monkeypatch) -> None:
     commands = []
     monkeypatch.setattr(run, "_pytest", lambda _part, _time, *args: commands.append(args))

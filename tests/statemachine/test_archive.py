@@ -155,6 +155,7 @@ def test_erasing_account_keeps_archive_hash_chain_valid(world: World) -> None:
     )
 
 
+@pytest.mark.slow
 def test_old_bookings_are_anonymised_automatically_after_retention_period(world: World) -> None:
     world.booked()
     assert world.set_rules(SpaceRules("hq", keep_history_months=-1)).code == "malformed"

@@ -157,6 +157,7 @@ def test_abandoned_view_is_released_without_garbage_collection() -> None:
     assert world.state.views._refs == []
 
 
+@pytest.mark.slow
 def test_creating_snapshot_view_copies_no_rows() -> None:
     """A view holds only references to pages, and applying an entry adds only the replaced rows to it."""
     seats = tuple(f"S{number}" for number in range(50))

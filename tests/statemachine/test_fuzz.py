@@ -45,6 +45,7 @@ def test_no_command_raises_or_corrupts_snapshot(fuzzer: Fuzzer, count: int) -> N
     fuzz(fuzzer, seed_of_run() * count, count)
 
 
+@pytest.mark.slow
 def test_fuzzer_detects_stale_index(fuzzer: Fuzzer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(BookingStore, "_leave_seat", lambda *_: None)
     with pytest.raises(AssertionError, match="other tables"):

@@ -70,6 +70,7 @@ def test_number_of_pictures_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     assert put(world).ok, "another one instead"
 
 
+@pytest.mark.slow
 def test_snapshot_stores_each_picture_in_own_frame() -> None:
     """Together the pictures exceed the maximum size of a frame."""
     world = Premises()

@@ -56,6 +56,7 @@ def test_released_rules_version_still_has_its_recorded_fingerprint(monkeypatch: 
     assert rules_fingerprint.fingerprints(range(1, 3)) == ("as released", rules_fingerprint.fingerprint())
 
 
+@pytest.mark.slow
 def test_schema_of_older_version_omits_later_additions(monkeypatch: pytest.MonkeyPatch) -> None:
     """Cover a later command, field, table and outcome code."""
     before = rules_fingerprint.schemas(VERSION)

@@ -277,6 +277,7 @@ def test_stored_bookings_per_user_are_limited(version: int, fair: bool) -> None:
         office.booked("later", start=start, grid=office.grid((start, 1)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("whole", [True, False])
 def test_series_scans_users_bookings_only_once(whole: bool) -> None:
     def series_work(others: int) -> int:

@@ -87,6 +87,7 @@ def test_snapshot_in_progress_is_unaffected_by_later_log_entries() -> None:
     assert restore(frozen.chunks()).checksum() == before, "chunks may be walked again"
 
 
+@pytest.mark.slow
 def test_snapshot_chunks_are_small_and_can_be_split_anywhere() -> None:
     world = World()
     for number in range(40):
@@ -129,6 +130,7 @@ def test_snapshot_with_any_changed_byte_is_rejected(written: bytes, data: st.Dat
         restore([written[:at], bytes([value]), written[at + 1 :]])
 
 
+@pytest.mark.slow
 def test_truncated_or_extended_snapshot_is_rejected(written: bytes) -> None:
     for length in range(0, len(written), 3):
         with pytest.raises(SnapshotError):

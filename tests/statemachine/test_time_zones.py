@@ -233,6 +233,7 @@ def test_skipped_move_ends_and_blocks_nothing():
     assert_valid(office)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_moves_charge_nothing_and_keep_the_state_valid_in_a_busy_office(seed):
     market = Market(seed)

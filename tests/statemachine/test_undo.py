@@ -115,6 +115,7 @@ class StrictMarket(Market):
         assert violations(self.state) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seeds", [range(4), pytest.param(range(4, 100), marks=pytest.mark.nightly)], ids=["few", "nightly"]
 )

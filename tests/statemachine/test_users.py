@@ -284,6 +284,7 @@ def test_logout_invalidates_session() -> None:
     assert world.cancel("b1").code == "unauthenticated"
 
 
+@pytest.mark.slow
 def test_ended_sessions_do_not_accumulate_in_expiry_queue() -> None:
     world = World()
     for number in range(1_500):

@@ -48,6 +48,7 @@ def test_scan_not_counted_against_work_budget_is_detected_in_rejected_command(cr
     }
 
 
+@pytest.mark.slow
 def test_scan_not_counted_against_work_budget_is_detected_in_ordinary_command(crowded, monkeypatch):
     put_choices = crowded.state.accounts.put_choices
 
@@ -60,6 +61,7 @@ def test_scan_not_counted_against_work_budget_is_detected_in_ordinary_command(cr
     assert "ShowTo" in {charge.name for charge in undercharged(crowded, ["ShowTo"])}
 
 
+@pytest.mark.slow
 def test_cancelling_too_many_bookings_stops_early_and_spends_work_budget():
     few, many = hoarder(limits.MAX_GIVEN_UP + 1), hoarder(6_000)
     assert work_of(many, ALL_DAYS, "too-many-affected") < 1.5 * work_of(few, ALL_DAYS, "too-many-affected")
@@ -78,6 +80,7 @@ def test_reminders_are_rescheduled_only_when_their_lead_time_changes():
         assert office.state.notifications.reminders[last].due_ms == cell(70, 999) * CELL_MS - minutes * 60_000
 
 
+@pytest.mark.slow
 def test_work_budget_used_is_independent_of_caches_reads_and_restores():
     office = hoarder(100)
     state = office.state

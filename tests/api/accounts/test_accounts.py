@@ -283,6 +283,7 @@ async def test_password_hashing_requests_over_queue_limit_are_rejected(node: Nod
     assert len(refused) == 60 - MAX_WAITING - 1, "one is being hashed"
 
 
+@pytest.mark.slow
 async def test_default_argon2_parameters_verify_and_detect_outdated_hash() -> None:
     hasher, cheap = PasswordHasher(), PasswordHasher(Cost(8, 1, 1))
     try:

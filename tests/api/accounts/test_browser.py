@@ -128,6 +128,7 @@ async def test_forged_cookie_yields_no_token_and_is_cleared(node: Node, cookie: 
     assert (await renew_token(node, cookie[:-1] + ("A" if cookie[-1] != "A" else "B"))).status == 204
 
 
+@pytest.mark.slow
 async def test_cookie_can_be_reused_by_several_tabs(node: Node, cookie: str) -> None:
     """The same cookie can be exchanged for tokens repeatedly, also after the daily extension of the session."""
     for _ in range(3):
@@ -140,6 +141,7 @@ async def test_cookie_can_be_reused_by_several_tabs(node: Node, cookie: str) -> 
         assert (await node.get("/api/v1/me", (await each.json())["access_token"])).status == 200
 
 
+@pytest.mark.slow
 async def test_cookie_expires_30_days_after_login(node: Node, cookie: str) -> None:
     for _ in range(29):
         node.replica.clock_ms += DAY_MS
@@ -167,6 +169,7 @@ async def test_cookie_renews_expired_access_token(node: Node, cookie: str) -> No
     assert (await node.get("/api/v1/me", token)).status == 200
 
 
+@pytest.mark.slow
 async def test_every_way_of_ending_session_invalidates_cookie(node: Node) -> None:
     admin = await node.admin()
     for number, end in enumerate(("logout", "logout-everywhere", "session", "password", "block", "erase")):

@@ -166,6 +166,7 @@ async def test_waitlist_for_any_seat_respects_required_attributes(node: Node) ->
 # --- Changing several bookings in one request. ----------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_moving_recurring_booking_skips_dates_that_conflict(node: Node) -> None:
     alice, bob = await node.user(), await node.user("bob")
     first = {"space_id": "hq", "seat_id": "A1", "date": DAY, "time": "10:00"}

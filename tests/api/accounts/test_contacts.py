@@ -39,6 +39,7 @@ async def test_naming_a_deputy_reveals_neither_name_nor_address(named):
     assert await found(named, "bob@example.org") == [NAME]
 
 
+@pytest.mark.slow
 async def test_invitation_reveals_the_name_neither_to_the_organiser_nor_to_an_accomplice(named):
     meeting = await named.book("bob", "carol")
     await named.mails()
@@ -64,6 +65,7 @@ async def test_guest_address_beside_an_invited_stranger_does_not_show_whose_it_i
     assert len((await named.send("post", BOOKINGS, body))["attendees"]) == 2
 
 
+@pytest.mark.slow
 async def test_organiser_introduces_a_contact_to_the_other_attendees(named):
     assert (await named.node.put(f"{ME}/deputies", {"logins": ["alice"]}, named.tokens["bob"])).ok
     meeting = await named.book("bob", "carol")
@@ -71,6 +73,7 @@ async def test_organiser_introduces_a_contact_to_the_other_attendees(named):
     assert await found(named, "Robert", "carol") == [NAME]
 
 
+@pytest.mark.slow
 async def test_directory_shows_names_without_any_contact(named):
     await change_settings(named.node, named.tokens["admin"], directory="everyone")
     assert await attendees(named, await named.book("bob"), "alice") == [NAME]

@@ -97,6 +97,7 @@ async def test_invitation_sets_display_name_and_staff_role(node: Node) -> None:
     assert (await node.get(FRONT_DESK_DAY, sam)).status == 200
 
 
+@pytest.mark.slow
 async def test_sso_login_sets_display_name_only_if_empty(node: Node) -> None:
     async with identity_provider(node) as idp:
         visitor = Visitor(node)

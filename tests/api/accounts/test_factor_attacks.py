@@ -109,6 +109,7 @@ async def test_reporting_suspicious_activity_invalidates_login_awaiting_second_f
     assert (await log_in_with_code(node, body["code"])).ok
 
 
+@pytest.mark.slow
 async def test_sso_login_awaiting_second_factor_fails_after_user_leaves_required_group(node: Node) -> None:
     async def ticket() -> str:
         return URL((await visitor.go(await visitor.begin())).removeprefix("/#")).query["ticket"]
@@ -126,6 +127,7 @@ async def test_sso_login_awaiting_second_factor_fails_after_user_leaves_required
         assert (await node.post(f"{AUTH}/factor", body | {"ticket": await ticket()})).ok
 
 
+@pytest.mark.slow
 async def test_malformed_factor_is_rejected_and_no_secret_is_logged(
     node: Node, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -151,6 +153,7 @@ async def test_malformed_factor_is_rejected_and_no_secret_is_logged(
     assert differences(state) == []
 
 
+@pytest.mark.slow
 async def test_recovery_code_issued_by_cluster_operator_logs_admin_in_only_once(
     node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -190,6 +193,7 @@ async def test_operator_recovery_code_is_rejected_for_non_admin(node: Node) -> N
     await expect_problem(await log_in_with_code(node, code), 422, "wrong-factor")
 
 
+@pytest.mark.slow
 async def test_cli_sso_login_prompts_for_second_factor(
     node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

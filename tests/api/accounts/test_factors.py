@@ -150,6 +150,7 @@ async def test_sso_login_also_requires_second_factor(node: Node) -> None:
         )
 
 
+@pytest.mark.slow
 async def test_2fa_requirement_applies_by_role_and_still_allows_enrolment(node: Node) -> None:
     alice, clerk, bob = await create_admin_alice(node), await node.user("clerk"), await node.user("bob")
     assert (
@@ -199,6 +200,7 @@ async def issuer(node: Node):
         yield idp.issuer
 
 
+@pytest.mark.slow
 async def test_every_sensitive_route_requires_reauthentication(node: Node, issuer: str) -> None:
     alice, bob = await enrol_app(node, await create_admin_alice(node)), await node.register("bob")
     program = await scoped_token(node, alice.token, "admin:people", "admin:reports")
@@ -265,6 +267,7 @@ async def test_second_factors_still_work_after_cluster_secret_rotation(node: Nod
     ] == [200, 200]
 
 
+@pytest.mark.slow
 async def test_client_prompts_once_when_concurrent_requests_need_reauthentication(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -281,6 +284,7 @@ async def test_client_prompts_once_when_concurrent_requests_need_reauthenticatio
     assert len(alice.recovery) == 8
 
 
+@pytest.mark.slow
 async def test_cli_manages_second_factors(
     node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

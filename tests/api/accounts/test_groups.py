@@ -74,6 +74,7 @@ async def test_stored_twin_keeps_its_name_and_a_retry_gets_its_first_answer(node
     await expect_ok(await node.post(GROUPS, DAISY, admin, **key), 201)
 
 
+@pytest.mark.slow
 async def test_staff_list_gives_no_new_group_an_id_that_is_a_name(node: Node) -> None:
     await expect_ok(await node.post(GROUPS, {"id": "first", "name": "Romashka"}, await node.admin()), 201)
     table = "login,team\nann,Romashka\nbob,Ромашка\ncat,R&D\ndan,R-D\n"

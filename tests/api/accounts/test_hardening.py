@@ -135,6 +135,7 @@ async def test_strict_totp_accepts_only_current_time_step(node: Node) -> None:
     ]
 
 
+@pytest.mark.slow
 async def test_old_sso_auth_time_does_not_count_as_fresh_login(node: Node) -> None:
     async with identity_provider(node) as idp:
         visitor, now = Visitor(node), node.replica.now_ms() // 1000

@@ -77,6 +77,7 @@ async def test_each_field_comes_from_the_first_group_that_sets_it(office):
     assert (policy.daily_bookings, policy.weekly_minutes, policy.horizon_days) == (3, 60, 90)
 
 
+@pytest.mark.slow
 async def test_writing_a_read_back_changes_nothing_even_in_a_new_entry(office):
     state = office.node.replica.state
     await set_team(office, approval_minutes=0)

@@ -72,6 +72,7 @@ async def test_only_an_administrator_sets_a_last_day(office):
     await expect_problem(response, 403, "forbidden")
 
 
+@pytest.mark.slow
 async def test_leaver_is_blocked_when_the_day_ends_and_loses_desks_seven_days_later(office):
     await office.node.patch(f"{HQ}/seats/A3", {"kind": "room", "capacity": 4}, office.admin)
     await office.grant(5, unit="room_hour")
@@ -107,6 +108,7 @@ async def test_leaver_is_blocked_when_the_day_ends_and_loses_desks_seven_days_la
     assert_valid_state(office.state)
 
 
+@pytest.mark.slow
 async def test_no_show_that_staff_mark_after_the_last_day_is_refunded(office):
     booking = await office.book(2)
     await office.set_last_day(1)
@@ -117,6 +119,7 @@ async def test_no_show_that_staff_mark_after_the_last_day_is_refunded(office):
     assert_valid_state(office.state)
 
 
+@pytest.mark.slow
 async def test_unblocking_within_seven_days_loses_nothing(office):
     booking = await office.book(20)
     await office.assign()
@@ -140,6 +143,7 @@ async def test_block_by_hand_starts_no_timer_and_keeps_a_future_last_day(office)
     assert await standing(office) == (False, office.day(30))
 
 
+@pytest.mark.slow
 async def test_last_administrator_is_not_blocked_and_her_plan_does_not_renew(office):
     me = await office.get("/api/v1/me", office.admin)
     await office.post(
@@ -158,6 +162,7 @@ async def test_last_administrator_is_not_blocked_and_her_plan_does_not_renew(off
     assert office.state.passes.accounts[key].granted == 8
 
 
+@pytest.mark.slow
 async def test_later_list_moves_and_clears_the_date_that_a_list_set(office):
     await office.book(9)
     preview = await office.send_list(leaves=5, dry=True)
@@ -190,6 +195,7 @@ async def test_list_lifts_the_block_only_if_a_list_set_the_date(office, by_list)
     assert await standing(office) == ((False, office.day(30)) if by_list else (True, office.day(1)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "row", [{"status": "left"}, {"status": "", "leaves": -40}, {"status": None, "sync": True}]
 )
@@ -210,6 +216,7 @@ async def test_list_that_names_a_leaver_ends_the_membership_today_and_only_once(
     assert await standing(office) == (False, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["list", "unblock", "list while blocked by hand"])
 async def test_wrong_list_does_not_lose_the_date_that_an_administrator_set(office, ending):
     stays_blocked = ending == "list while blocked by hand"
@@ -231,6 +238,7 @@ async def test_wrong_list_does_not_lose_the_date_that_an_administrator_set(offic
     assert await standing(office) == (True, office.day(9))
 
 
+@pytest.mark.slow
 async def test_correct_list_after_a_wrong_one_brings_the_future_date_back(office):
     for row in ({"leaves": 9}, {"status": None}, {"leaves": 9}):
         await office.send_list(**row, sync=True, adopt=True)
@@ -260,6 +268,7 @@ async def test_only_a_word_for_leaving_ends_the_membership(office, column, cell,
     assert await standing(office) == (True, office.day(0) if has_ended else None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", [{"status": "left"}, {"status": None, "sync": True}])
 async def test_suspended_person_who_then_leaves_loses_the_desks(office, row):
     await office.assign()
@@ -272,6 +281,7 @@ async def test_suspended_person_who_then_leaves_loses_the_desks(office, row):
     assert (await standing(office), await office.desks()) == ((True, office.day(10)), [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", [{"status": "left"}, {"status": None, "sync": True}])
 async def test_person_who_is_blocked_by_hand_and_then_leaves_gets_a_last_day_once(office, row):
     await office.send_list(adopt=True)
@@ -282,6 +292,7 @@ async def test_person_who_is_blocked_by_hand_and_then_leaves_gets_a_last_day_onc
     assert (view["left"], view["changed"], await standing(office)) == (0, 0, (True, office.day(0)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", [{"status": "left"}, {"status": None, "sync": True}])
 async def test_list_that_repeats_a_leaver_from_before_the_upgrade_changes_nothing(office, row):
     office.state.version = 10
@@ -292,6 +303,7 @@ async def test_list_that_repeats_a_leaver_from_before_the_upgrade_changes_nothin
     assert (view["left"], view["changed"], await standing(office)) == (0, 0, (True, None))
 
 
+@pytest.mark.slow
 async def test_seven_days_do_not_run_while_a_row_about_the_leaver_waits(office):
     await office.send_list(adopt=True)
     booking = await office.book(1)
@@ -316,6 +328,7 @@ async def test_future_date_with_an_unclear_order_of_day_and_month_is_asked_about
     assert await standing(office) == (False, "2098-02-01")
 
 
+@pytest.mark.slow
 async def test_lists_coming_date_refuses_only_staff_and_imports(office):
     await office.send_list(leaves=2)
     await office.book(5)

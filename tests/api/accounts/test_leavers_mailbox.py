@@ -129,6 +129,7 @@ async def test_mailbox_opens_the_account_except_after_the_last_day(office, way_i
     assert await way_in(office, invitation) == (moment != "extra day")
 
 
+@pytest.mark.slow
 async def test_extra_day_ends_a_reset_link_but_stops_no_email_and_asks_for_no_code(office):
     assert await office.accept(await office.invite_ann())
     await office.go_to(1, 23, 50)
@@ -146,6 +147,7 @@ async def test_extra_day_ends_a_reset_link_but_stops_no_email_and_asks_for_no_co
     assert "until an administrator confirms whose address this is" in email.opening
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_verified", [True, False])
 @pytest.mark.parametrize("end", ["block", "deletion", "list", "last day", "new address", "invitation"])
 async def test_waiting_sign_on_ends_with_its_address(office, end, is_verified):
@@ -182,6 +184,7 @@ async def test_waiting_sign_on_ends_with_a_listed_address_that_the_member_replac
     assert await office.applicants() == []
 
 
+@pytest.mark.slow
 async def test_successors_sign_on_keeps_waiting_through_the_pause_that_it_causes(office):
     await office.idp.configure(trusted_domains=["example.org"])
     assert await office.sign_on("s-ann") == office.ann_id

@@ -92,6 +92,7 @@ async def test_passkey_works_as_second_factor_and_for_step_up(node: Node) -> Non
         assert (await node.post(f"{AUTH}/step-up", {"passkey": device.get(options)}, token)).status == status
 
 
+@pytest.mark.slow
 async def test_passkey_login_does_not_bypass_account_block_or_required_sso(node: Node) -> None:
     async def refused(device: Authenticator, code: str) -> None:
         await expect_problem(

@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from deskraft.statemachine.accounts.password_recovery.model import AskReset
 from deskraft.statemachine.limits import RESET_MS
 from tests.api.conftest import PASSWORD, Node, expect_problem
@@ -62,6 +64,7 @@ async def test_reset_code_expires_after_30_minutes(node: Node) -> None:
     )
 
 
+@pytest.mark.slow
 async def test_reset_requests_over_rate_limit_write_no_log_entries(node: Node, monkeypatch) -> None:
     monkeypatch.setattr("deskraft.statemachine.delivery.address_consent.rules.MAX_CODES_PER_OFFICE", 55)
     for number in range(60):

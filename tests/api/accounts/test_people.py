@@ -239,6 +239,7 @@ async def test_user_actions_require_admin_and_existing_user(node: Node, name: st
     await expect_problem(await act(node, admin, "x" * 65, name), 404, "user-not-found")
 
 
+@pytest.mark.slow
 async def test_user_search_is_paginated_and_filtered(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     admin = await node.admin()
     for number in range(5):

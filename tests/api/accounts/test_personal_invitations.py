@@ -96,6 +96,7 @@ async def test_user_import_creates_missing_groups_only_if_create_groups_is_set(n
     assert list(node.replica.state.accounts.groups) == ["sales"]
 
 
+@pytest.mark.slow
 async def test_invitation_link_sets_first_password_once(node: Node) -> None:
     admin = await node.admin()
     await import_people(node, admin)
@@ -203,6 +204,7 @@ async def test_known_and_unknown_addresses_fail_and_are_throttled_alike(node: No
     assert await try_log_in(node, ADA.upper()) == 429
 
 
+@pytest.mark.slow
 async def test_registering_victims_email_as_username_neither_locks_out_victim_nor_resets_throttle(
     node: Node,
 ) -> None:
@@ -216,6 +218,7 @@ async def test_registering_victims_email_as_username_neither_locks_out_victim_no
     assert status == 429
 
 
+@pytest.mark.slow
 async def test_cli_imports_people_sends_and_accepts_invitations(node: Node, tmp_path: Path) -> None:
     await node.user("boss")
     boss = node.replica.state.accounts.users_by_login["boss"]

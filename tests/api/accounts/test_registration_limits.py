@@ -47,6 +47,7 @@ async def test_registration_proof_of_work_is_bound_to_username_and_expires(node:
     assert (await node.post(path, mail | {"proof": await solve(asked["challenge"], 4)})).status == 202
 
 
+@pytest.mark.slow
 async def test_cli_manages_registration_user_deletion_and_security_log(
     node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

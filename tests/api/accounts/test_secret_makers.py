@@ -65,6 +65,7 @@ async def test_secret_that_manages_people_ends_and_the_other_administrators_are_
     assert (item["type"], item["data"]["ended_names"]) == ("deskraft.user.maker-left", ["sync: HR"])
 
 
+@pytest.mark.slow
 async def test_list_that_comes_with_the_makers_secret_leaves_the_maker_blocked(node, team, secrets):
     admin, path = team.tokens["admin"], f"{USERS}/{team.ids['alice']}"
     await import_alice(node, admin, "Terminated")
@@ -76,6 +77,7 @@ async def test_list_that_comes_with_the_makers_secret_leaves_the_maker_blocked(n
     assert not (await team.get(path, "admin"))["blocked_at"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [("block",), ("demote",), ("delete", "--yes")])
 async def test_command_names_the_secrets_that_end_and_those_that_stay(node, secrets, tmp_path, command):
     shell = Shell(tmp_path, str(node.client.make_url("")))

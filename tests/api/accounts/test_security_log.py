@@ -166,6 +166,7 @@ async def test_webhook_gets_security_log_only_if_subscribed_explicitly(node: Nod
     )
 
 
+@pytest.mark.slow
 async def test_security_records_are_written_before_response_except_in_flood(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:

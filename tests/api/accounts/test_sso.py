@@ -71,6 +71,7 @@ async def test_sso_account_is_created_at_first_login_and_can_be_erased(node: Nod
     assert not node.replica.state.sso.identities and not node.replica.state.sso.sessions
 
 
+@pytest.mark.slow
 async def test_first_sso_login_needs_approval_when_registration_is_closed(node: Node, idp: Idp) -> None:
     alice, admin, visitor = await node.register("alice"), await node.admin(), Visitor(node)
     assert (await node.patch("/api/v1/admin/settings", {"registration": "closed"}, admin)).ok
@@ -87,6 +88,7 @@ async def test_first_sso_login_needs_approval_when_registration_is_closed(node: 
     assert await visitor.log_in() == "ok"
 
 
+@pytest.mark.slow
 async def test_role_groups_and_deactivation_follow_groups_claim(node: Node, idp: Idp) -> None:
     visitor = await linked(node)
     assert (await node.post("/api/v1/admin/groups", {"id": "dev", "name": "Dev"}, await node.admin())).ok
@@ -123,6 +125,7 @@ async def test_activity_does_not_extend_sso_session_beyond_session_hours(node: N
         assert bool(await visitor.me()) == lives
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["front", "sid", "sub"])
 async def test_front_and_back_channel_logout_end_sso_sessions(node: Node, idp: Idp, how: str) -> None:
     by_password, one, other = await linked(node), Visitor(node), Visitor(node)
@@ -140,6 +143,7 @@ async def test_front_and_back_channel_logout_end_sso_sessions(node: Node, idp: I
         await one.log_in()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["unlink", "reset", "remove"])
 async def test_removing_identity_link_ends_its_sessions(node: Node, idp: Idp, how: str) -> None:
     visitor, admin = await linked(node), await node.admin()
@@ -154,6 +158,7 @@ async def test_removing_identity_link_ends_its_sessions(node: Node, idp: Idp, ho
     assert not await visitor.me() and not node.replica.state.sso.identities
 
 
+@pytest.mark.slow
 async def test_sso_only_mode_disables_passwords_but_prevents_admin_lockout(node: Node, idp: Idp) -> None:
     alice, admin, path = await (await linked(node)).me(), await node.admin(), f"{SSO}/break-glass"
     await idp.configure(admin_group="root")
@@ -199,6 +204,7 @@ async def test_sso_callback_without_raft_leader_redirects_with_unavailable_error
     assert await visitor.go(back) == "/#/sso?problem=unavailable&provider=corp"
 
 
+@pytest.mark.slow
 async def test_client_secret_survives_secret_rotation_and_restore(
     node: Node, idp: Idp, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -229,6 +235,7 @@ async def test_client_secret_survives_secret_rotation_and_restore(
     assert await Visitor(node).log_in() == "ok"
 
 
+@pytest.mark.slow
 async def test_cli_sso_login_and_admin_commands(
     node: Node, idp: Idp, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

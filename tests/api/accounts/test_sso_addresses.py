@@ -48,6 +48,7 @@ async def test_failed_userinfo_keeps_the_claims_so_that_a_later_change_is_notice
         assert await mailed_after_sign_on(node, idp, {}, userinfo) == mailed
 
 
+@pytest.mark.slow
 async def test_known_person_with_a_marked_address_in_the_token_needs_no_userinfo(node, idp):
     await idp.configure(first_login="create")
     await mailed_after_sign_on(node, idp, MARKED, {})

@@ -119,6 +119,7 @@ async def test_replayed_callback_is_rejected(node: Node, idp: Idp) -> None:
     await assert_fails(node, third, back)
 
 
+@pytest.mark.slow
 async def test_sso_start_allows_no_open_redirect(node: Node, idp: Idp) -> None:
     for wanted in ("https://evil.example", "//evil.example", "/evil.example", "\\evil.example", "#/mine"):
         visitor = Visitor(node)

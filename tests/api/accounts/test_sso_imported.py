@@ -117,6 +117,7 @@ async def test_leaver_and_administrator_wait_and_are_not_approved_in_one_step(no
     assert await Visitor(node).log_in() == "ok"
 
 
+@pytest.mark.slow
 async def test_administrators_get_one_email_and_one_inbox_item_for_several_applicants(node, idp, team):
     assert (await node.post(f"/api/v1/admin/users/{team.ids['bob']}/promote", {}, team.tokens["admin"])).ok
     await idp.configure(first_login="approve")
@@ -135,6 +136,7 @@ async def test_administrators_get_one_email_and_one_inbox_item_for_several_appli
 BOB = {"email": "bob@example.org", "email_verified": True, "preferred_username": "b.berg"}
 
 
+@pytest.mark.slow
 async def test_proved_member_is_preselected_and_linked_by_default(node, idp, team):
     await idp.configure(**TRUSTED)
     idp.claims, visitor = idp.claims | BOB, Visitor(node)
@@ -146,6 +148,7 @@ async def test_proved_member_is_preselected_and_linked_by_default(node, idp, tea
     assert await visitor.log_in() == "ok" and (await visitor.me())["id"] == team.ids["bob"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "claims", "actions"),
     [

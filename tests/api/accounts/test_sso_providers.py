@@ -95,6 +95,7 @@ async def test_userinfo_failure_blocks_login_only_if_groups_are_needed(node, idp
     assert await Visitor(node).log_in() == "provider-unavailable"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mark", [OVERAGE, {"hasgroups": True}])
 async def test_sso_login_fails_and_keeps_role_if_provider_omits_oversized_group_list(node, idp, mark):
     await idp.configure(admin_group="root", required_group="staff")
@@ -116,6 +117,7 @@ async def test_sso_login_fails_and_keeps_role_if_provider_omits_oversized_group_
     assert (await visitor.log_in(), (await visitor.me())["role"]) == ("ok", "user")
 
 
+@pytest.mark.slow
 async def test_sso_dry_run_login_predicts_role_groups_and_rejections(node, idp):
     admin, visitor = await node.admin(), Visitor(node)
     assert (await node.post("/api/v1/admin/groups", {"id": "dev", "name": "Dev"}, admin)).ok

@@ -58,12 +58,14 @@ async def test_suspended_row_stops_the_seven_days_of_a_missing_person(office, ve
     assert len(await office.desks()) == 1
 
 
+@pytest.mark.slow
 async def test_second_suspension_stops_the_seven_days_too(office):
     for status in ("suspended", None, "suspended"):
         await office.send_list(status, **SYNC)
     assert await standing(office) == (True, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setter", ["status", "past date", "coming date", "administrator"])
 async def test_suspended_row_changes_no_date_that_was_set_otherwise(office, setter):
     if setter == "administrator":
@@ -78,6 +80,7 @@ async def test_suspended_row_changes_no_date_that_was_set_otherwise(office, sett
     assert (await standing(office), await office.desks()) == ((True, office.day(0)), [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", ["suspended", "active"])
 async def test_list_without_dates_gives_back_the_date_that_being_missing_replaced(office, status):
     await office.send_list(leaves=30)
@@ -86,6 +89,7 @@ async def test_list_without_dates_gives_back_the_date_that_being_missing_replace
     assert await standing(office) == (status == "suspended", office.day(30))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_blocked_first", [False, True])
 async def test_list_starts_no_seven_days_after_an_unblock_and_a_block_by_hand(office, is_blocked_first):
     if is_blocked_first:
@@ -99,6 +103,7 @@ async def test_list_starts_no_seven_days_after_an_unblock_and_a_block_by_hand(of
     assert await standing(office) == (True, office.day(0))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "last_day"), [(11, 90), (12, 90), (12, None)])
 @pytest.mark.parametrize("status", ["", "active"])
 async def test_lists_old_date_does_not_end_a_prolonged_membership(office, version, last_day, status):
@@ -111,6 +116,7 @@ async def test_lists_old_date_does_not_end_a_prolonged_membership(office, versio
         assert await standing(office) == (False, last_day and office.day(last_day))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", [("", 1), ("left", 2), (None,)])
 async def test_other_news_ends_a_prolonged_membership_until_it_is_corrected(office, row):
     await office.send_list(leaves=2)
@@ -149,6 +155,7 @@ async def test_lists_date_ends_a_membership_that_an_administrator_only_shortened
     assert await standing(office) == (True, office.day(6))
 
 
+@pytest.mark.slow
 async def test_old_date_with_an_unclear_order_is_recognised_without_a_question(office):
     days = (date(office.today.year + 1, 1, 2) - office.today).days
     await office.send_list(leaves=days)
@@ -174,6 +181,7 @@ async def test_list_that_lifts_its_block_does_not_clear_an_administrators_date(o
     assert await standing(office) == (True, office.day(2))
 
 
+@pytest.mark.slow
 async def test_lists_date_blocks_a_day_later_and_refuses_bookings_meanwhile(office):
     await office.send_list(leaves=1)
     await office.go_to(2, 7)
@@ -201,6 +209,7 @@ async def test_booking_after_the_last_day_can_change_seats(office):
     assert (moved.status, (await office.get(booking))["seat_id"]) == (200, "A2")
 
 
+@pytest.mark.slow
 async def test_repeating_a_lists_date_tells_nobody_and_leaves_the_renewal_to_the_list(office):
     await office.send_list(leaves=2)
     path, body = f"{office.person}/last-day", {"last_day": office.day(2)}
@@ -220,6 +229,7 @@ async def test_repeating_a_lists_date_does_not_hide_a_reused_key(office):
     await expect_problem(again, 422, "key-reused")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("table", "is_expected"),
     [
@@ -255,6 +265,7 @@ async def test_unblocking_gives_back_the_staff_role(office, by_list, days, staff
     assert (await office.profile())["staff_of"] == staff_of
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("meanwhile", "staff_of"),
     [
@@ -287,6 +298,7 @@ async def test_upgrade_finds_the_role_of_somebody_within_the_seven_days(office, 
     assert (await office.profile())["staff_of"] == staff_of
 
 
+@pytest.mark.slow
 async def test_role_in_a_space_that_was_retired_meanwhile_does_not_return(office):
     await office.act("staff", {"staff_of": ["berlin", "hq"]})
     await office.set_last_day(0)
@@ -296,6 +308,7 @@ async def test_role_in_a_space_that_was_retired_meanwhile_does_not_return(office
     assert (await office.profile())["staff_of"] == ["hq"]
 
 
+@pytest.mark.slow
 async def test_other_administrators_are_told_when_a_list_unblocks_one_as_a_member(office):
     await office.act("promote")
     await office.send_list("left")
@@ -350,6 +363,7 @@ async def assign_to_bob(office, first, seat="B1", **terms):
     return await office.node.post(DESKS, body | terms, office.admin)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", [4, 30])
 async def test_successor_shortens_a_leavers_desk_which_tells_the_leaver(office, first):
     await office.send_list(leaves=3)
@@ -369,6 +383,7 @@ async def test_successor_on_one_weekday_takes_nothing_before_the_last_day(office
     assert [desk["until"] for desk in await office.desks()] == [office.day(3)]
 
 
+@pytest.mark.slow
 async def test_successor_replaces_a_leavers_desk_that_would_begin_later(office):
     await office.assign("A2", first=20)
     await office.set_last_day(3)

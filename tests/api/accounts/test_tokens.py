@@ -105,6 +105,7 @@ async def test_audit_log_records_which_token_acted(node: Node) -> None:
     await expect_problem(await node.get("/api/v1/admin/users", user), 403, "forbidden")
 
 
+@pytest.mark.slow
 async def test_backup_scope_allows_only_backup_download(node: Node) -> None:
     opened = [call.path for call in API_ROUTES if scope_of(call.method, call.path) == "admin:backup"]
     assert opened == ["/api/v1/cluster/backup"]

@@ -149,6 +149,7 @@ def test_attendees_last_notice_is_the_new_invitation_from_rules_version_11(versi
     assert differences(world.state) == []
 
 
+@pytest.mark.slow
 async def test_email_that_withdraws_the_old_entry_does_not_call_the_meeting_cancelled(node):
     office = await RoomOffice().open(node)
     await book_meeting(office)

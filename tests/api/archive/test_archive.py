@@ -128,6 +128,7 @@ async def test_booking_commands_get_same_responses_before_and_after_archiving(pa
     await expect_problem(await past.node.get(f"{BOOKINGS}/{past.ids[0]}", past.bob), 404, "booking-not-found")
 
 
+@pytest.mark.slow
 async def test_scan_of_all_bookings_yields_each_once_while_archiving_runs(
     past: Past, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -142,6 +143,7 @@ async def test_scan_of_all_bookings_yields_each_once_while_archiving_runs(
     assert sorted(met) == every
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["erasure", "retention"])
 async def test_user_erasure_and_data_expiry_anonymize_archive_but_keep_statistics(
     past: Past, how: str
@@ -204,6 +206,7 @@ async def test_erased_user_is_not_named_in_change_history_of_archived_booking(no
     assert (last["by_user_id"], last["reason"]) == ("erased", None)
 
 
+@pytest.mark.slow
 async def test_bookings_report_is_unchanged_after_archive_segment_files_are_deleted(past: Past) -> None:
     replica, path = past.node.replica, f"/api/v1/admin/reports/bookings?{DECEMBER}"
     before = await past.read(path, past.admin)
@@ -215,6 +218,7 @@ async def test_bookings_report_is_unchanged_after_archive_segment_files_are_dele
     assert await past.read(path, past.admin) == before
 
 
+@pytest.mark.slow
 async def test_missing_archive_file_makes_reads_return_503_but_new_bookings_succeed(past: Past) -> None:
     node = past.node
     past.settle()
@@ -244,6 +248,7 @@ async def read_ahead(past: Past) -> None:
         pass
 
 
+@pytest.mark.slow
 async def test_prefetched_history_is_served_without_archive_lookup(
     past: Past, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -253,6 +258,7 @@ async def test_prefetched_history_is_served_without_archive_lookup(
     assert await past.pages("/history?limit=4") == before
 
 
+@pytest.mark.slow
 async def test_archive_prefetch_cache_is_bounded_and_evicted_on_erasure(
     past: Past, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -269,6 +275,7 @@ async def test_archive_prefetch_cache_is_bounded_and_evicted_on_erasure(
     assert not kept.of(state, bob)
 
 
+@pytest.mark.slow
 async def test_client_fails_over_from_node_still_indexing_archive(
     past: Past, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -42,6 +42,7 @@ async def test_declaring_archive_file_lost_is_refused_while_copy_may_exist(store
     assert (await node.post(PATH, {"segment": 0, "force": True}, stored.admin)).status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("which", [0, -1])
 async def test_other_bookings_stay_readable_after_archive_file_is_declared_lost(stored, which):
     node, replica = stored.node, stored.node.replica

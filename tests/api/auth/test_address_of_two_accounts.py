@@ -97,6 +97,7 @@ async def test_imports_keep_their_choice_and_warn_with_both_ids(node, ids, what,
         assert view["preview"] and "two-accounts" not in str(view["warnings"])
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("ids")
 async def test_history_job_warns_once_for_many_rows(node):
     table = "Desk,Date,Time,Who\n" + "".join(f"A1,2020-03-{day},9:00-11:00,{JO}\n" for day in range(10, 20))

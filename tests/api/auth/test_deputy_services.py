@@ -85,12 +85,14 @@ async def test_bot_gets_the_results_and_charges_of_a_named_deputy(strict):
         assert await result(BOT, request, body) == by_deputy, request
 
 
+@pytest.mark.slow
 async def test_bot_does_not_see_the_events_that_staff_see(strict):
     for caller, sees in (STAFF, True), (BOT, False):
         response = await strict.send(caller, "GET /api/v1/events?after=0&limit=200&type=deskraft.booking")
         assert (strict.ids["alice"] in await response.text()) == sees
 
 
+@pytest.mark.slow
 async def test_bot_does_not_learn_the_name_of_a_hidden_zone(strict):
     rules = {"zone_rules": [{"zone": "attic", "groups": ["founders"], "hidden": True}]}
     await expect_success(await strict.node.patch(HQ, rules, strict.tokens[ADMIN]))

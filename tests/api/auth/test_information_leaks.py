@@ -156,6 +156,7 @@ async def test_registration_mode_from_config_applies_at_once_and_is_stored_only_
     assert (await node.post(REGISTER, body)).status == 201
 
 
+@pytest.mark.slow
 async def test_diagnostics_list_spaces_without_booking_limits_if_registration_is_open(node: Node) -> None:
     async def unlimited():
         return (await expect_ok(await node.get("/api/v1/cluster/diagnosis")))["unlimited_spaces"]
@@ -169,6 +170,7 @@ async def test_diagnostics_list_spaces_without_booking_limits_if_registration_is
     assert await unlimited() == []
 
 
+@pytest.mark.slow
 async def test_hidden_seat_gets_same_error_as_unknown_seat(node: Node) -> None:
     admin, bob = await reserve_attic(node, hidden=True), await node.user("bobby")
     own = await expect_ok(await post_booking(node, bob, seat_id="A2"), 201)

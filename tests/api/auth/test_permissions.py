@@ -207,6 +207,7 @@ async def test_only_the_listed_callers_succeed(callers, row):
     assert results == {caller: expected_result(row, caller) for caller in EVERYBODY}
 
 
+@pytest.mark.slow
 async def test_only_the_listed_callers_see_a_hidden_seat(callers):
     await reserve_attic(callers.node, hidden=True)
     for path, expected in HIDDEN_SEAT_TABLE.items():
@@ -220,6 +221,7 @@ async def test_only_the_listed_callers_see_a_hidden_seat(callers):
             assert again.status == responses[MEMBER].status, path
 
 
+@pytest.mark.slow
 async def test_stream_names_a_hidden_seat_to_a_plain_token_but_not_to_a_member(callers):
     admin = await reserve_attic(callers.node, hidden=True)
     display = await listen(callers.node, callers.tokens[PLAIN_TOKEN], "?type=deskraft.seat.state")
@@ -229,6 +231,7 @@ async def test_stream_names_a_hidden_seat_to_a_plain_token_but_not_to_a_member(c
     assert [(await stream.event())["subject"][-2:] for stream in (display, member)] == ["A1", "A2"]
 
 
+@pytest.mark.slow
 async def test_invited_administrators_plain_token_sees_a_meeting_as_an_attendee_does(callers):
     node, meeting = callers.node, f"{BOOKINGS}/{callers.ids['meeting']}"
     attendees = [{"user_id": await id_of(node, callers.tokens[ADMIN])}, VERA]

@@ -46,6 +46,7 @@ async def test_address_and_name_find_only_people_whom_the_directory_shows(node: 
             assert (await node.put(DEPUTIES, {"logins": [text]}, bob)).status == status
 
 
+@pytest.mark.slow
 async def test_command_line_names_deputies_by_address_and_full_name(node: Node, tmp_path: Path) -> None:
     await ada_joins(node, await node.admin())
     bob, ada = await node.user("bob"), (await node.tokens(ADA))["access_token"]

@@ -261,6 +261,7 @@ async def test_revocation_table_covers_every_revoking_event_and_credential_type(
     assert with_secrets == rows, "a new kind of secret needs a row in the revocation table"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("released_rules")
 async def test_rules_version_2_keeps_old_revocation_behaviour_and_upgrade_restores_no_access(
     alice: Holder,
@@ -277,6 +278,7 @@ async def test_rules_version_2_keeps_old_revocation_behaviour_and_upgrade_restor
     assert not state.registration.invitations
 
 
+@pytest.mark.slow
 async def test_after_password_reset_passkey_must_first_be_used_with_new_password(alice: Holder) -> None:
     node = alice.node
     intruder = await enrol_passkey(node, alice.session)
@@ -302,6 +304,7 @@ async def test_after_password_reset_passkey_must_first_be_used_with_new_password
     ]
 
 
+@pytest.mark.slow
 async def test_passkey_suspended_by_password_reset_is_reenabled_after_reauthentication(alice: Holder) -> None:
     node, factors = alice.node, "/api/v1/me/factors"
     spare = await enrol_passkey(node, alice.session)
@@ -323,12 +326,14 @@ async def test_passkey_suspended_by_password_reset_is_reenabled_after_reauthenti
     assert await log_in_with_passkey(node, spare.get(await passkey_challenge(node))) == 200
 
 
+@pytest.mark.slow
 async def test_logging_out_user_without_sessions_revokes_calendar_feed(alice: Holder) -> None:
     await alice.undergo(Cause.LOG_OUT_ALL, by_administrator=True)
     await alice.undergo(Cause.LOG_OUT, by_administrator=True)
     assert (await alice.node.get(alice.feed)).status == 404
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["providers/corp", "providers/corp/users/{}"])
 async def test_deactivated_user_stays_blocked_after_sso_link_is_removed(alice: Holder, path: str) -> None:
     await alice.set_active(active=False)

@@ -113,6 +113,7 @@ async def test_concurrent_attempts_across_nodes_do_not_bypass_throttle(node: Nod
         node.replica.advance(120)
 
 
+@pytest.mark.slow
 async def test_concurrent_http_logins_do_not_bypass_throttle(node: Node) -> None:
     """All requests are in flight before the first password is checked."""
     await node.register("alice")
@@ -188,6 +189,7 @@ async def test_address_counts_each_typo_once_and_no_right_password(node: Node, d
     assert [row.count for row in node.replica.state.accounts.login_failures.values()] == [25]
 
 
+@pytest.mark.slow
 async def test_burst_from_one_address_is_limited_on_every_node(node: Node) -> None:
     nodes = [LoginThrottle(node.replica, SECRET) for _ in range(3)]
     logins = (f"login{number}" for number in range(10_000))

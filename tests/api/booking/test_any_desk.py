@@ -92,6 +92,7 @@ async def test_any_desk_is_the_members_best_suggestion_whoever_asks(node, seed):
     assert differences(node.replica.state) == []
 
 
+@pytest.mark.slow
 async def test_simultaneous_requests_fill_the_office_and_each_key_keeps_its_answer(node):
     await create_space(node, "UTC", seats=20)
     bot = await create_bot(node, "s")
@@ -188,6 +189,7 @@ async def test_switching_desks_suggests_approval_last_unless_the_zone_is_approve
         assert [item["seat_id"] for item in await get_items(node, path, alice)] == expected.split()
 
 
+@pytest.mark.slow
 async def test_email_names_the_bot_as_a_deputy_and_not_as_staff(team):
     assert (await team.node.put(f"{ME}/deputies", {"logins": ["bob"]}, team.tokens["alice"])).ok
     callers = team.tokens["bob"], await create_bot(team.node), team.tokens["admin"]

@@ -215,6 +215,7 @@ async def test_erasing_user_frees_their_assigned_desk_and_anonymizes_past_days(
     assert [e["data"]["user_id"] for e in events if ".assignment." in e["type"]] == [None, None]
 
 
+@pytest.mark.slow
 async def test_desk_assignment_follows_time_zone_change_and_ends_when_seat_is_retired(
     office: FixedDeskOffice,
 ) -> None:
@@ -266,6 +267,7 @@ async def test_assignments_round_trip_through_csv_import_and_export(office: Fixe
     assert (await expect_problem(answer, 422, "import-refused"))["lines"][0]["code"] == "seat-taken"
 
 
+@pytest.mark.slow
 async def test_fixed_desk_counts_toward_one_seat_at_a_time_policy(office: FixedDeskOffice) -> None:
     node, alice, admin = office.node, office.alice, await office.node.admin()
     hot_desk, day = PLACE | {"seat_id": "B1"}, {"first": TUESDAY}
@@ -376,6 +378,7 @@ async def test_desk_assignment_conflicts_with_booking_whose_move_to_other_desk_a
     assert await office.states(token=office.alice) == {"mine"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("language", "words"),
     [

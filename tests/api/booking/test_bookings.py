@@ -99,6 +99,7 @@ async def test_book_endpoint_requires_space_id_only_if_seat_id_is_ambiguous(node
     await expect_problem(await node.post("/book", body | {"space": "hq"}, token), 422, "unknown-seat")
 
 
+@pytest.mark.slow
 async def test_exactly_one_of_100_concurrent_bookings_succeeds(node: Node) -> None:
     token = await node.user()
     # With clocks that stand at zero, a slow machine refuses none of the requests as overload.

@@ -96,6 +96,7 @@ async def test_availability_lists_correct_bookable_slots_on_dst_days(
 # Guards against these bugs reported for other booking systems:
 # - Bookings are two hours early in summer. https://github.com/seatsurfing/seatsurfing/issues/19
 # - After a DST change, bookings are confirmed an hour earlier than chosen. https://github.com/calcom/cal.diy/issues/1092
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("zone", "day", "missing", "twice"),
     [

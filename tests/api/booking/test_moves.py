@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from deskraft.api.core.local_time import MAX_SLOTS
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
 from tests.api.conftest import Node, expect_problem
@@ -169,6 +171,7 @@ async def test_seat_move_keeps_booking_time_after_slot_length_change(node: Node)
     assert (moved["starts_at"], moved["ends_at"]) == (slot, "2026-12-01T12:30:00+03:00")
 
 
+@pytest.mark.slow
 async def test_move_to_taken_seat_leaves_booking_unchanged(node: Node) -> None:
     alice, bob = await node.user(), await node.user("bob")
     booking = await booked(node, alice)

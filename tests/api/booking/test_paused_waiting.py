@@ -101,6 +101,7 @@ async def test_entry_stays_paused_while_a_series_moves_another_date_to_its_time(
     assert await state_of_entry(office) == "paused"
 
 
+@pytest.mark.slow
 async def test_entry_resumes_if_the_series_other_date_cannot_move_to_its_time(office):
     series = await pause_by_series(office, 1)
     await office.book(2, 14, "A3", token=office.bob)

@@ -105,6 +105,7 @@ async def test_repeated_command_succeeds_and_changes_nothing(node, run, story):
         ids += re.findall(r"[0-9a-f-]{36}", first.output)
 
 
+@pytest.mark.slow
 async def test_key_of_another_request_is_refused(run):
     assert (await run("book any 2026-12-01 10:00 --space hq --key once")).exit_code == 0
     other = await run("book any 2026-12-02 10:00 --space hq --key once")
@@ -132,6 +133,7 @@ async def test_key_of_another_command_turns_no_mistake_into_success(run, line):
     assert "Usage:" not in result.output or re.search("no service account|several", result.output)
 
 
+@pytest.mark.slow
 async def test_repeat_without_a_space_keeps_the_first_space_and_outcome(run):
     for number in range(3):
         assert (await run(f"book A{number + 1} 2026-12-01 10:00 --space hq --guest Vera")).exit_code == 0

@@ -77,6 +77,7 @@ async def test_refusal_offers_desks_that_are_free_from_now_on(office):
     assert "A2" in [other["seat_id"] for other in alternatives]
 
 
+@pytest.mark.slow
 async def test_desk_that_was_repaired_during_the_slot_is_taken_from_its_repair(office):
     path = await seat_alice(office, passes_required=False)
     outage = {"starts_at": office.place(1, 13)["starts_at"], "ends_at": f"{office.day(1)}T13:30:00+03:00"}
@@ -89,6 +90,7 @@ async def test_desk_that_was_repaired_during_the_slot_is_taken_from_its_repair(o
     assert place(await office.post(f"{path}/end", token=office.alice)) == ("A2", "13:30", "14:00")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("action", "hours"), [("end", 2), ("cancel", 2), ("move", 5)])
 async def test_hours_of_a_moved_stay_are_charged_and_refunded_once(office, action, hours):
     await office.grant(10, unit="desk_hour")
@@ -99,6 +101,7 @@ async def test_hours_of_a_moved_stay_are_charged_and_refunded_once(office, actio
     assert await office.left() == 10 - hours
 
 
+@pytest.mark.slow
 async def test_cancelling_right_after_the_move_refunds_no_used_day(office):
     await office.grant(3)
     path = await seat_alice(office, 0, passes_required=True)
@@ -126,6 +129,7 @@ async def test_earlier_part_of_a_stay_needs_no_gap(office):
     assert place(await office.post(f"{path}/move", {"slots": 4}, office.alice)) == ("A2", "13:00", "17:00")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("segment_rows", [1, 100], ids=["full segments", "an open segment"])
 async def test_reports_count_a_moved_stay_once_before_and_after_archiving(office, segment_rows):
     path = await seat_alice(office, passes_required=False)
@@ -140,6 +144,7 @@ async def test_reports_count_a_moved_stay_once_before_and_after_archiving(office
         assert await figures(office) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("segment_rows", [1, 100], ids=["full segments", "an open segment"])
 @pytest.mark.parametrize("is_undone", [False, True], ids=["no-show", "undone"])
 async def test_moved_stay_without_a_check_in_counts_as_one_no_show(office, is_undone, segment_rows):
@@ -162,6 +167,7 @@ async def test_moved_stay_without_a_check_in_counts_as_one_no_show(office, is_un
         assert await figures(office) == after
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("undo_minute", [20, 50], ids=["at once", "later"])
 async def test_no_show_of_a_moved_stay_and_its_undo_are_charged_once(office, undo_minute):
     await office.grant(10, unit="desk_hour")
@@ -207,6 +213,7 @@ async def test_extension_of_a_stay_that_moved_after_midnight_costs_no_further_da
     assert await office.left() == left
 
 
+@pytest.mark.slow
 async def test_slot_in_which_a_stay_moved_counts_once_against_a_quota(office):
     path = await reseat_during_a_slot(office)
     await office.set(policy={"daily_minutes": 300})
@@ -222,6 +229,7 @@ async def test_moved_guest_is_one_person_and_keeps_the_name_on_both_desks(office
     assert await figures(office) == before
 
 
+@pytest.mark.slow
 async def test_running_meeting_keeps_its_attendees_and_their_answers(room_office):
     office, node = room_office, room_office.node
     await office.set(room_gap_minutes=15)
@@ -254,6 +262,7 @@ async def reseat_during_a_slot(office, hours=10):
     return path
 
 
+@pytest.mark.slow
 async def test_extension_of_a_stay_that_moved_during_a_slot_costs_what_its_preview_says(office):
     path = await reseat_during_a_slot(office)
     booking = await office.get(path)
@@ -264,6 +273,7 @@ async def test_extension_of_a_stay_that_moved_during_a_slot_costs_what_its_previ
     assert await office.left() == 5
 
 
+@pytest.mark.slow
 async def test_late_undo_of_a_stay_that_moved_during_a_slot_gives_the_true_reason(office):
     path = await reseat_during_a_slot(office)
     await office.post(f"{path}/cancel", token=office.alice)

@@ -84,6 +84,7 @@ async def test_waitlist_entry_says_when_the_passes_no_longer_cover_it(node, seat
     assert (entry["position"], entry["lacks_passes"]) == (1, True)
 
 
+@pytest.mark.slow
 async def test_week_names_a_released_day_until_somebody_books_it(node):
     admin, alice = await node.admin(), await node.user()
     terms = {"seat_id": "A1", "user_id": await id_of(node, alice), "from": DAY, "weekdays": ["mon", "wed"]}

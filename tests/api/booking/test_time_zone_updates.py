@@ -176,6 +176,7 @@ async def test_history_and_bell_keep_the_local_time_that_was_booked(node, instal
     assert [data["starts_at"] for _, data in await bell(node, alice)] == times[::-1]
 
 
+@pytest.mark.slow
 async def test_everybody_gets_one_calendar_update_and_answers_stay(team, install):
     await restart(team.node)
     await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=5")
@@ -197,6 +198,7 @@ async def test_everybody_gets_one_calendar_update_and_answers_stay(team, install
     assert [person["status"] for person in (await team.get(single))["attendees"]] == ["invited", "declined"]
 
 
+@pytest.mark.slow
 async def test_booking_whose_hours_are_taken_at_the_upgrade_is_announced_and_listed(team):
     node, alice = team.node, team.tokens["alice"]
     node.replica.state.version = 10

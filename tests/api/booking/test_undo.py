@@ -52,6 +52,7 @@ async def test_restore_needs_a_pass_and_room_in_the_quota(office):
         await refused(office, path, 409, "too-many-live", actor)
 
 
+@pytest.mark.slow
 async def test_waitlist_keeps_the_seat_that_it_was_given(office):
     await office.grant(2, group_id="team")
     path = await office.book(2)
@@ -72,6 +73,7 @@ async def test_refusal_without_alternatives_says_what_to_do(office):
     assert problem["detail"] == "Choose another seat or time."
 
 
+@pytest.mark.slow
 async def test_only_staff_undo_a_cancellation_by_staff(office):
     await office.grant(1)
     clerk = await create_clerk(office.node)
@@ -87,6 +89,7 @@ async def test_only_staff_undo_a_cancellation_by_staff(office):
     assert await office.left() == 0
 
 
+@pytest.mark.slow
 async def test_approval_returns_for_five_minutes_and_a_declined_one_stays_declined(office):
     await office.set(policy={"approval_minutes": 600, "passes_required": False})
     path = await office.book(2)
@@ -100,6 +103,7 @@ async def test_approval_returns_for_five_minutes_and_a_declined_one_stays_declin
     await refused(office, path, 409, "not-restorable")
 
 
+@pytest.mark.slow
 async def test_closed_day_blocked_owner_and_past_time_are_refused(office):
     await office.grant(3)
     past, closed, blocked = [await cancelled(office, days) for days in (1, 3, 4)]
@@ -111,6 +115,7 @@ async def test_closed_day_blocked_owner_and_past_time_are_refused(office):
     await refused(office, blocked, 409, "person-blocked", office.admin)
 
 
+@pytest.mark.slow
 async def test_running_meeting_returns_whole_and_its_used_time_counts_once(office):
     await sell_room_hours(office, 3, daily_minutes=180, daily_bookings=1)
     await office.post(f"{HQ}/checkin", {"grace_minutes": 15})
@@ -127,6 +132,7 @@ async def test_running_meeting_returns_whole_and_its_used_time_counts_once(offic
     assert (await office.get(path))["status"] == "confirmed", "the check-in still holds"
 
 
+@pytest.mark.slow
 async def test_only_staff_restore_a_booking_whose_check_in_is_overdue(office):
     await office.grant(1)
     await office.post(f"{HQ}/checkin", {"grace_minutes": 15})
@@ -148,6 +154,7 @@ async def test_front_desk_restores_a_guests_booking_and_keeps_the_name_until_aft
     assert (await office.get(path, office.admin))["guest"]["name"] == "Vera"
 
 
+@pytest.mark.slow
 async def test_meeting_does_not_return_to_a_room_that_has_become_too_small(office):
     await sell_room_hours(office, 1)
     path = await cancelled(office, 2, 10, ROOM, attendees=[{"name": "Vera"}, {"name": "Will"}])
@@ -162,6 +169,7 @@ async def test_restore_is_refused_at_the_history_limit(office, monkeypatch):
     await refused(office, path, 409, "too-many-changes")
 
 
+@pytest.mark.slow
 async def test_front_desk_gives_a_reason_and_its_undo_brings_the_meeting_back_to_every_calendar(team):
     path = await team.book("bob", "carol", "vera")
     await team.send("post", f"{path}/attendees/decline", by="carol")
@@ -214,6 +222,7 @@ async def test_date_that_a_new_booking_has_replaced_returns_as_a_single_meeting(
     await team.step(*EVERYONE)
 
 
+@pytest.mark.slow
 async def test_date_that_shared_its_day_with_another_returns_for_five_minutes(team):
     first, second = await team.dates(await team.book(rrule="FREQ=WEEKLY;COUNT=2"))
     await team.send("post", f"{first}/move", {"date": "2026-12-08", "time": "15:00"})
@@ -226,6 +235,7 @@ async def test_date_that_shared_its_day_with_another_returns_for_five_minutes(te
     )
 
 
+@pytest.mark.slow
 async def test_booking_that_was_kept_in_a_closure_or_in_older_slots_returns(office):
     await office.grant(2)
     paths = [await office.book(2, 11), await office.book(3)]
@@ -268,6 +278,7 @@ async def test_restored_date_takes_the_later_changes_of_its_series(team, is_anew
     assert [date["subject"] for date in (await team.get(series))["items"]] == ["Plans"] * 3
 
 
+@pytest.mark.slow
 async def test_restored_date_ignores_a_change_of_later_dates_only(team):
     series = await team.book("vera", rrule="FREQ=WEEKLY;COUNT=3")
     _, second, third = await team.dates(series)
@@ -278,6 +289,7 @@ async def test_restored_date_ignores_a_change_of_later_dates_only(team):
     assert (restored["subject"], len(restored["attendees"])) == ("Budget", 1)
 
 
+@pytest.mark.slow
 async def test_waiting_email_stays_one_when_one_of_its_dates_is_booked_anew(team):
     team.calendars = defaultdict(lambda: CalendarClient(is_strict=False))
     series = await team.book(rrule="FREQ=WEEKLY;COUNT=3")

@@ -70,6 +70,7 @@ async def test_invalid_waitlist_request_is_rejected(node: Node) -> None:
     await expect_problem(await node.post(WAITLIST, PLACE), 401, "unauthenticated")
 
 
+@pytest.mark.slow
 async def test_waitlist_entry_survives_space_changes_and_closure(node: Node) -> None:
     """The entry keeps waiting after a rename and new opening hours, becomes `outdated` while the space is closed, and gets its
     booking on reopening.

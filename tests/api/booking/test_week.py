@@ -69,6 +69,7 @@ async def test_taken_usual_desk_is_replaced_by_a_favourite_then_by_the_nearest(
     assert (await week_day(week_office, 2))["waiting"]
 
 
+@pytest.mark.slow
 async def test_newcomers_in_a_large_space_are_offered_different_plain_desks(week_office: PassOffice) -> None:
     seats = [{"id": f"S{number}", "attributes": ["monitor"] * (number < 80)} for number in range(200)]
     await change_seats(week_office, add=[seat | {"label": seat["id"]} for seat in seats])
@@ -80,6 +81,7 @@ async def test_newcomers_in_a_large_space_are_offered_different_plain_desks(week
     assert not {offer["seat_id"] for offer in offers} & {seat["id"] for seat in seats[:80]}
 
 
+@pytest.mark.slow
 async def test_newcomers_stay_spread_as_the_space_fills(week_office: PassOffice) -> None:
     """Twelve members read their offers at once and then book, round after round, until 60 of 64 desks are taken."""
     await change_seats(week_office, add=[{"id": f"S{number}", "label": f"S{number}"} for number in range(60)])
@@ -95,6 +97,7 @@ async def test_newcomers_stay_spread_as_the_space_fills(week_office: PassOffice)
     assert rounds <= 15  # If all were offered the same desk of the second half, this would take over 28.
 
 
+@pytest.mark.slow
 async def test_newcomers_in_a_small_office_are_spread_and_none_gets_the_booth(
     week_office: PassOffice,
 ) -> None:
@@ -228,12 +231,14 @@ async def test_invitation_is_listed_until_it_is_declined(week_office: PassOffice
     assert (await week_day(week_office, 2))["bookings"] == []
 
 
+@pytest.mark.slow
 async def test_day_repeats_once_the_next_week_is_booked(week_office: PassOffice) -> None:
     assert not (await week_day(week_office, 1))["repeats"]
     await week_office.book(8, 9, "A2")
     assert (await week_day(week_office, 1))["repeats"]
 
 
+@pytest.mark.slow
 async def test_team_has_only_visible_people_of_small_groups_and_followed_colleagues(
     week_office: PassOffice, monkeypatch
 ) -> None:
@@ -309,6 +314,7 @@ async def test_bad_parameters_are_refused(week_office: PassOffice) -> None:
         await expect_problem(await week_office.node.get(f"{WEEK}?{query}", week_office.alice), 422, code)
 
 
+@pytest.mark.slow
 async def test_work_does_not_grow_with_the_office(week_office: PassOffice) -> None:
     """The usual desk is taken on one day, so that the search for the nearest desk is counted too."""
 
@@ -335,6 +341,7 @@ async def test_work_does_not_grow_with_the_office(week_office: PassOffice) -> No
     assert 0 < await calls() <= small * 1.05
 
 
+@pytest.mark.slow
 async def test_default_visibility_applies_only_to_later_accounts_and_each_is_asked_once(
     week_office: PassOffice,
 ) -> None:

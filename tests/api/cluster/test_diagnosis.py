@@ -71,6 +71,7 @@ async def test_event_from_before_its_kind_was_turned_on_is_no_waiting_email(team
     assert await levels_of_idle_sink(team, cursor) == []
 
 
+@pytest.mark.slow
 async def test_cancellation_that_changes_no_calendar_is_no_waiting_email(team):
     path = await team.book("bob")
     await set_unmerged_attendees(team, path, [*team.people("bob"), BOB_AS_GUEST], "bob")
@@ -81,6 +82,7 @@ async def test_cancellation_that_changes_no_calendar_is_no_waiting_email(team):
     assert await levels_of_idle_sink(team, cursor) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("closures", "expected"),
     [

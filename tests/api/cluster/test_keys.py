@@ -163,6 +163,7 @@ async def test_replacing_secret_without_overlap_invalidates_signing_key(node: No
     assert await statuses(node, "data_keys") == ["lost", "current"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["rotation", "restore", "restore by secret file"])
 @pytest.mark.usefixtures("loopback_webhooks")
 async def test_encrypted_data_survives_secret_rotation_and_restore(

@@ -63,6 +63,7 @@ async def test_invalid_logo_changes_no_setting(node, content):
     assert await expect_ok(await node.get(SETTINGS, admin)) == before
 
 
+@pytest.mark.slow
 async def test_wide_logo_replaces_the_name_unless_an_administrator_says_otherwise(room_office, mails):
     square = b64encode(png(40, 40)).decode()
     for hour, (body, has_name) in enumerate(
@@ -134,6 +135,7 @@ async def test_guest_gets_name_logo_and_street_in_email_calendar_and_page(room_o
     assert broken.status == 404 and "This link does not work" in await broken.text()
 
 
+@pytest.mark.slow
 async def test_guest_is_told_the_host_only_if_an_administrator_let_the_host_in(room_office, mails):
     node = room_office.node
     invitation = await (await node.post("/api/v1/admin/invitations", {}, room_office.admin)).json()

@@ -72,6 +72,7 @@ async def test_client_and_next_page_link_follow_base_path(
     assert parse_servers("http://a:1/desks/,2") == ["http://a:1/desks", "http://a:2/desks"]
 
 
+@pytest.mark.slow
 async def test_links_in_responses_have_base_path(node: Node) -> None:
     admin, own = await node.admin(), str(node.client.make_url("/office/desks"))
     feed = await (await node.post("/api/v1/me/calendars", {}, admin)).json()

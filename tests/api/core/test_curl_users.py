@@ -80,6 +80,7 @@ async def test_wrong_path_is_told_what_to_change(node, path, advice):
     assert advice in problem["detail"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/api/v1/bookings", "/api/v1/series", "/api/v1/admin/passes", FIXED_DESKS])
 async def test_login_as_user_id_is_told_where_to_find_the_id(node, path):
     await node.register("ada")

@@ -101,6 +101,7 @@ async def test_body_with_byte_order_mark_is_the_same_request(node: Node) -> None
     assert (marked.status, await marked.json()) == (201, await plain.json())
 
 
+@pytest.mark.slow
 async def test_oversized_body_is_413_whether_plain_chunked_or_gzipped(node: Node) -> None:
     body = b'{"login": "' + b"x" * MAX_BODY_BYTES + b'"}'
     await expect_problem(await node.post(LOGIN, body), 413, "body-too-large")
@@ -501,6 +502,7 @@ async def test_stopping_node_is_not_ready_and_closes_connections(node: Node) -> 
     assert answer.headers["Connection"].lower() == "close"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("request_seconds", [0.6])
 async def test_requests_are_freed_without_cyclic_gc(node: Node) -> None:
     """The garbage collector may never scan request objects (`node.runtime.garbage_collector`).
@@ -583,6 +585,7 @@ async def test_cors_allows_only_cluster_member_origins(node: Node) -> None:
 # The OpenAPI document.
 
 
+@pytest.mark.slow
 async def test_openapi_lists_every_route_and_all_refs_resolve(node: Node) -> None:
     document = await (await node.get("/openapi.json")).json()
     assert document["openapi"] == "3.1.0"
@@ -601,6 +604,7 @@ async def test_openapi_lists_every_route_and_all_refs_resolve(node: Node) -> Non
     assert booking["additionalProperties"] is False
 
 
+@pytest.mark.slow
 async def test_openapi_booking_schema_matches_response(node: Node) -> None:
     token = await node.user()
     document = await (await node.get("/openapi.json")).json()

@@ -43,6 +43,7 @@ async def test_long_workbook_has_the_cells_of_a_short_one_and_the_same_bytes_eac
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 async def test_workbook_is_freed_without_the_garbage_collector(tmp_path):
     xlsx.workbook_of(TABLE)  # The imports leave garbage.
     gc.collect()

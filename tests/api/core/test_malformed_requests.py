@@ -126,6 +126,7 @@ async def test_malformed_bytes_in_headers_cause_no_server_error(
     assert "internal-error" not in caplog.text
 
 
+@pytest.mark.slow
 async def test_randomly_corrupted_bodies_cause_no_server_error(node: Node) -> None:
     token = await node.user()
     good = b'{"seat": "A1", "date": "2026-12-01", "time": "10:00", "space": "hq", "slots": 1}'
@@ -183,6 +184,7 @@ def _with_one_hole(value: Any) -> Iterator[Any]:
         yield from ([changed] for changed in _with_one_hole(value[0]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", UNDECODABLE, ids=lambda value: value[:20])
 def test_undecodable_value_in_any_field_is_the_callers_error(value: str) -> None:
     examples = {call.body: call.example or {} for call in API_ROUTES if call.body is not None}

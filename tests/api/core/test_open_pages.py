@@ -52,6 +52,7 @@ async def test_list_of_people_examines_only_the_bookings_of_people_who_are_shown
     assert (await listed_people(node, bob), examined) == ([("alice", "A1")], ["A1"])
 
 
+@pytest.mark.slow
 async def test_unchanged_days_of_ten_spaces_rebuild_no_block(node, monkeypatch) -> None:
     """The spaces and both caches are a tenth of their real size: 1,000 seats in each space."""
     monkeypatch.setattr(node.client.app[SERVICES], "response_cache", ResponseCache(MAX_KEPT_BYTES // 10))

@@ -132,6 +132,7 @@ async def test_cheap_requests_run_in_one_iteration():
     assert len(loop.spent) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("steps", [(LONG,), (SHORT, LONG), (0.001,) * 30])
 @pytest.mark.parametrize(("caller", "route"), [("ann", "read"), ("eve", "log out")])
 async def test_other_caller_and_other_route_do_not_wait_for_a_flood(caller, route, steps):
@@ -162,6 +163,7 @@ async def test_flood_gets_only_its_share_of_an_otherwise_idle_node(step):
     assert max(await loop.finish()) == pytest.approx(count * step / FLOOD_SHARE, rel=0.1)
 
 
+@pytest.mark.slow
 async def test_flood_gives_way_when_the_others_need_more_than_half_of_the_node():
     loop, others, outside_handlers = Loop(), [], 0.004
     for number in range(400):
@@ -235,6 +237,7 @@ async def test_burst_of_long_reads_is_served_in_order_and_no_started_read_is_ref
     assert None not in ends[: len(served) - PERMITS]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("steps", [PAGED, (sum(PAGED),)])
 async def test_crowd_at_three_times_the_capacity_keeps_the_node_useful_and_other_routes_fast(steps):
     loop, capacity, others = Loop(), 1 / sum(steps), []

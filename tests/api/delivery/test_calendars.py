@@ -71,6 +71,7 @@ async def test_cancelled_and_moved_events_keep_uid_and_increase_sequence(node: N
     assert not await calendar_events(node, path)
 
 
+@pytest.mark.slow
 async def test_unchanged_feed_returns_304(node: Node) -> None:
     token = await node.user()
     path = await calendar_path(node, token)
@@ -179,6 +180,7 @@ async def test_space_feed_is_limited_by_date_range_and_event_count(
     )
 
 
+@pytest.mark.slow
 async def test_space_feed_has_every_day_of_two_hundred_desks(node: Node) -> None:
     token, state = await node.user(), node.replica.state
     state.put_space(

@@ -169,6 +169,7 @@ async def test_filtered_stream_continues_past_batches_without_matches(node, monk
     assert (await reader.event())["data"]["booking_id"] == bookings[0]["id"]
 
 
+@pytest.mark.slow
 async def test_one_pass_sends_each_reader_its_own_view_of_a_whole_backlog(node: Node) -> None:
     ann, bob = await node.user("ann"), await node.user("bob")
     readers = {token: await listen(node, token) for token in (ann, bob, None)}
@@ -231,6 +232,7 @@ def test_batches_are_bounded_and_replaying_readers_leave_live_ones_theirs(
     assert (limits[10_000, 0], limits[0, 0]) == (live_limit, replay_limit)
 
 
+@pytest.mark.slow
 async def test_pages_and_stream_return_same_events(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     ann, root = await node.user("ann"), await node.admin()
     streamed = []

@@ -26,6 +26,7 @@ async def test_ignored_title_lines_columns_and_rows_produce_import_warnings(node
     ]  # fmt: skip
 
 
+@pytest.mark.slow
 async def test_truncated_import_warning_list_still_includes_rare_warning_codes(node):
     rows = "".join(f"user{number},admin,\n" for number in range(150))
     warnings = (await import_table(node, "people", f"login,role,staff\n{rows}last,,hq", dry=True))["warnings"]
@@ -185,6 +186,7 @@ async def test_pass_balance_unit_is_inferred_from_heading_or_cell(office, table,
     assert "9999" not in str(await office.get("/api/v1/me/passes"))
 
 
+@pytest.mark.slow
 async def test_pass_import_reads_valid_until_and_does_not_duplicate_existing_pass(office):
     await office.grant(3, expires_on="2031-01-31")
     view = await import_table(
@@ -206,6 +208,7 @@ async def test_reimporting_pass_balances_restores_spent_passes_only_if_requested
     assert (column_errors(view["warnings"]), await office.left()) == ([(2, "passes-refilled", "")], 5)
 
 
+@pytest.mark.slow
 async def test_exported_bookings_can_be_imported_as_paid(office):
     await office.grant(2)
     paths = [await office.book(2), await office.book(3)]

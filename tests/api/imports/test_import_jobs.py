@@ -143,6 +143,7 @@ async def test_seat_import_job_covers_several_spaces_and_is_idempotent(node, sma
     assert history_counts((await run_job(node, table, "seats", space_id=None))["result"]) == (0, 6, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", [2, 4])
 async def test_stopped_job_resumes_when_same_file_is_imported_again(node, small_parts, monkeypatch, part):
     await node.user()
@@ -245,6 +246,7 @@ async def test_row_is_skipped_if_its_seat_is_booked_during_import(node, small_pa
     ]
 
 
+@pytest.mark.slow
 async def test_oversized_import_is_rejected_with_error_code_and_limit(node, small_parts, monkeypatch):
     token = await node.admin()
     huge = await (await node.post(IMPORT_JOBS, {"what": "people", "size": 10**9}, token)).json()

@@ -89,6 +89,7 @@ def test_erasure_warning_without_a_login_is_a_whole_sentence(language):
     assert ("  " in mail.opening, mail.page) == (False, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hold", [False, True])
 @pytest.mark.parametrize("sync", [False, True])
 async def test_refused_file_raises_a_doubt_that_the_corrected_file_ends(node, sync, hold):
@@ -121,6 +122,7 @@ async def test_answer_that_gives_away_a_chosen_address_pauses_it_beyond_the_next
     assert (node.replica.state.held_rows.by_key, await reset_goes_to(node, IDA)) == ({}, None)
 
 
+@pytest.mark.slow
 async def test_unchanged_cell_gives_a_returner_back_the_address_that_a_successor_had(node):
     await sync_list(node, staff_row())
     await accept_invitation(node, "ida")

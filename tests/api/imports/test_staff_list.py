@@ -287,6 +287,7 @@ async def test_new_hire_with_a_leavers_address_gets_a_new_account(node, is_block
     assert people_counts(await import_table(node, "people", table)) == (0, 0, 0, 2)
 
 
+@pytest.mark.slow
 async def test_sync_blocks_only_missing_imported_people_and_lifts_only_its_own_blocks(node):
     await node.register("walk.in")
     await import_table(node, "people", staff_table(*range(10)))
@@ -338,6 +339,7 @@ async def test_list_that_blocks_every_administrator_is_refused(node):
     assert ([line["code"] for line in view["lines"]], blocked_logins(node)) == (["last-administrator"], [])
 
 
+@pytest.mark.slow
 async def test_client_synchronises_many_changes_as_a_job(node, small_parts):
     count = MAX_IMPORTED_UPDATES + 20
     head = "Employee ID,Name,Email\n"

@@ -97,6 +97,7 @@ async def test_own_export_renames_a_blocked_account_only_if_it_stays_blocked(nod
     assert (account_summaries(node)["ida"][0], blocked_logins(node)) == (name, ["ida"])
 
 
+@pytest.mark.slow
 async def test_answer_reopens_the_account_for_that_name_only(node):
     await ida_leaves(node)
     jobs = staff_row(name="Ida Horn"), staff_row(2, "Ida Horn")
@@ -108,6 +109,7 @@ async def test_answer_reopens_the_account_for_that_name_only(node):
     assert blocked_logins(node) == ["ida"]
 
 
+@pytest.mark.slow
 @with_and_without_hold
 @pytest.mark.parametrize("order", [1, -1])
 @pytest.mark.parametrize("address", [IDA, NEW_ADDRESS])
@@ -158,6 +160,7 @@ async def test_unblocking_does_not_answer_the_question_about_a_reused_id(node, i
     assert (account_summaries(node)["ida"][0], await reset_goes_to(node, IDA)) == ("Ida Falk", None)
 
 
+@pytest.mark.slow
 async def test_reused_id_stays_with_the_successor_when_the_predecessor_is_back(node):
     await ida_leaves(node)
     successor = staff_row(1, "Ida Horn", NEW_ADDRESS)
@@ -242,6 +245,7 @@ async def test_corrected_typo_ends_the_doubt_about_an_unlisted_account(node, syn
     assert await reset_goes_to(node, IDA) == "ida"
 
 
+@pytest.mark.slow
 async def test_refused_list_stores_its_doubts_once_and_ends_none(node):
     await sync_with_hold(node, PREDECESSOR, f"Max Horn,{MAX}")
     await sync_with_hold(node, PREDECESSOR, f"Mia Horn,{MAX}")
@@ -373,6 +377,7 @@ async def test_missing_administrator_keeps_the_role_while_a_held_row_may_mean_he
 # --- only what can give access stops a list ---
 
 
+@pytest.mark.slow
 async def test_leaver_beside_a_newcomer_with_her_surname_is_only_a_warning(node):
     await sync_with_hold(node, PREDECESSOR, f"Max Horn,{MAX}")
     newcomer = f"Zoe Falk,{NEW_ADDRESS}"

@@ -74,6 +74,7 @@ async def test_name_can_be_edited_in_deskrafts_own_export(node):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sync", [False, True])
 @pytest.mark.parametrize(("choice", "opened"), [("new", "ida2"), ("same", "ida")])
 async def test_inherited_address_opens_no_account_until_the_answer(node, sync, choice, opened):
@@ -100,6 +101,7 @@ async def test_inherited_address_opens_no_account_until_the_answer(node, sync, c
     assert await reset_goes_to(node, "ida") == ("ida" if choice == "same" else None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hold", [False, True])
 async def test_doubt_ends_when_the_complete_list_no_longer_has_its_row(node, hold):
     await sync_with_hold(node, f"Ida Falk,{IDA}")
@@ -233,6 +235,7 @@ async def test_administrators_hear_of_each_doubt_once(node):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("table", "code"),
     [
@@ -284,6 +287,7 @@ async def test_job_holds_rows(node):
     assert (await held_row_notices(node), await reset_goes_to(node, IDA)) == ([1], None)
 
 
+@pytest.mark.slow
 async def test_terminal_saves_answers_and_lets_a_question_wait(node, tmp_path, monkeypatch):
     await sync_list(node, staff_row(), staff_row(2, "Max Horn", MAX))
     (tmp_path / "staff.csv").write_text(
@@ -361,6 +365,7 @@ async def test_leaver_and_stranger_get_no_advice(node):
     assert [await advice_for(node, address) for address in (IDA, NEW_ADDRESS)] == [None, None]
 
 
+@pytest.mark.slow
 async def test_address_that_the_token_cannot_give_an_administrator_is_announced(node, cron_token):
     await sync_list(node, staff_row(address=NEW_ADDRESS), hold=True)
     assert (await advice_for(node, NEW_ADDRESS))[0] == NEW_ADDRESS
@@ -410,6 +415,7 @@ async def test_user_id_column_follows_its_person_to_a_new_address(node, before, 
     assert people_counts(await import_table(node, "people", f"User ID,Name,Email\n{after}")) == (0, 1, 0, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("was_held", [False, True])
 async def test_new_colleague_gets_no_link_to_the_account_that_keeps_his_address(node, was_held):
     await register_outside_the_list(node)

@@ -267,6 +267,7 @@ async def test_short_username_gets_a_proposed_login_and_slack_names_are_full_nam
     assert people_counts(await import_table(node, "people", table, sync=True)) == (0, 0, 0, 1)
 
 
+@pytest.mark.slow
 async def test_sync_refuses_a_file_that_is_cut_anywhere_in_its_last_row(node):
     whole = HEAD + OTHERS + staff_row()
     await sync_list(node, staff_row())
@@ -307,6 +308,7 @@ async def test_lifting_a_lists_block_restores_the_front_desk(node, by_hand):
     assert (statuses[user_id].staff_of, blocked_logins(node)) == (("hq",), [])
 
 
+@pytest.mark.slow
 async def test_changes_by_hand_stay_until_the_cell_changes(node):
     await sync_list(node, staff_row())
     token, user_id = await accept_invitation(node, "ida"), id_by_login(node, "ida")
@@ -351,6 +353,7 @@ async def test_person_with_two_jobs_keeps_one_account_when_name_and_address_chan
     )
 
 
+@pytest.mark.slow
 async def test_first_list_after_the_upgrade_fits_one_request(node):
     table, node.replica.state.version = staff_table(*range(MAX_IMPORTED_UPDATES + 1)), 5
     await import_table(node, "people", table)
@@ -412,6 +415,7 @@ async def test_add_only_leaves_existing_accounts_alone(node):
     await expect_problem(await node.post(IMPORT, body, node.importer), 422, "invalid-body")
 
 
+@pytest.mark.slow
 async def test_staff_list_token_imports_and_invites_without_a_second_factor(node, cron_token):
     assert (
         people_counts(await sync_list(node, staff_row(), staff_row(2, "Max Horn", MAX), adopt=True))[0] == 1
@@ -450,6 +454,7 @@ async def test_staff_list_token_gives_a_joined_administrator_no_address(node, cr
     )
 
 
+@pytest.mark.slow
 async def test_one_request_handles_only_a_batch_of_rows_between_two_pauses(node, monkeypatch):
     steps, sleep = [0], review.asyncio.sleep
 
@@ -471,6 +476,7 @@ async def test_one_request_handles_only_a_batch_of_rows_between_two_pauses(node,
     assert (sum(steps), max(steps)) == (400, ROWS_A_TURN)
 
 
+@pytest.mark.slow
 async def test_manuals_cron_line_imports_and_invites_where_second_factors_are_required(
     node, cron_token, tmp_path, monkeypatch
 ):

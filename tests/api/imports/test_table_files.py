@@ -125,6 +125,7 @@ async def test_seat_import_handles_cyrillic_and_lookalike_names(node):
     assert report_counts(await import_file(node, "seats", table)) == (0, 0, 7, 1, 0)
 
 
+@pytest.mark.slow
 async def test_seat_exports_of_other_systems_import_idempotently(node):
     files = [
         '"Name","Status"\n"Booth 4","Hidden"',

@@ -266,6 +266,7 @@ def test_workbook_with_formula_or_mixed_date_types_is_rejected():
     assert caught.value.code == "mixed-dates"
 
 
+@pytest.mark.slow
 def test_workbook_that_decompresses_beyond_limit_is_rejected():
     out = io.BytesIO(workbook(["login"], ["ada"]))
     with zipfile.ZipFile(out, "a", zipfile.ZIP_DEFLATED) as archive:

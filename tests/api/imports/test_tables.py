@@ -150,6 +150,7 @@ async def test_imported_user_can_log_in_after_password_reset(node: Node) -> None
     assert password != PASSWORD and await node.tokens("ada", password)
 
 
+@pytest.mark.slow
 async def test_closures_are_imported_from_table_and_public_holidays(node: Node) -> None:
     """Holidays do not overwrite days with special hours, and the admin must decide what happens to affected bookings."""
     admin, path = await node.admin(), "/api/v1/admin/spaces/hq/closures"

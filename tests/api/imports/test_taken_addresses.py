@@ -84,6 +84,7 @@ async def test_row_waits_and_blocks_nobody_if_the_taker_has_no_other_row(node, t
     assert node.replica.state.user_by_address(IDA).login == "ida"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("address", "login", "found"),
     [(IDA, "i.falk", "ida"), (NEW_ADDRESS, "ida", "max")],
@@ -110,6 +111,7 @@ async def test_inviter_is_told_whose_a_listed_address_is_and_can_insist(node, to
     assert (await node.post(path, body | {"insist": True}, node.importer)).status == 201
 
 
+@pytest.mark.slow
 async def test_code_that_a_list_causes_says_why_and_offers_no_opt_out(node, tokens):
     await sync_list(node, staff_row(address=NEW_ADDRESS), MAX_ROW)
     assert (await node.put(NOTIFICATIONS, {"address": "own@example.com", "language": "en"}, tokens["max"])).ok

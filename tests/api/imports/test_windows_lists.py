@@ -3,6 +3,8 @@
 import random
 from collections import Counter
 
+import pytest
+
 from deskraft.api.imports.reader.decoding import decode
 from deskraft.api.imports.reader.errors import LineError
 
@@ -73,6 +75,7 @@ def test_western_list_is_read_or_causes_a_question():
     assert found["read"] > LISTS / 3
 
 
+@pytest.mark.slow
 def test_central_european_list_is_never_read_as_western():
     czech = ("Marek Klement Pavel Jiří Zdeněk Tomáš", "Bláha Tůma Vacek Novák Dvořák Černý Kůrka")
     lists = [[name_of(random.Random(seed * 3 + at), czech) for at in range(3)] for seed in range(LISTS)]
@@ -82,9 +85,11 @@ def test_central_european_list_is_never_read_as_western():
         assert outcome_of(text, "windows-1250") in ("read", "asks, windows-1252 first"), names
 
 
+@pytest.mark.slow
 def test_saved_answer_reads_every_western_list():
     assert outcomes(western_list, "windows-1252", answer="windows-1252") == {"read": LISTS}
 
 
+@pytest.mark.slow
 def test_russian_list_is_read_without_a_question():
     assert outcomes(russian_list, "windows-1251") == {"read": LISTS}

@@ -52,6 +52,7 @@ def with_xml(xml, padding=0, before=b"</sheetData>"):
     return out.getvalue()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rows", "cell", "cells", "padding"),
     [

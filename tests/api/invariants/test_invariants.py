@@ -83,6 +83,7 @@ def test_model_accepts_a_members_limit_on_waitlist_entries():
         assert script.reached["too-many-waiting"] == 1
 
 
+@pytest.mark.slow
 def test_refusal_below_the_limit_on_waitlist_entries_is_detected(monkeypatch):
     monkeypatch.setattr(waitlist_rules, "MAX_WAITING_PER_USER", MAX_ENTRIES - 1)
     with scripted() as script, pytest.raises(ViolationError, match="join-too-many-waiting"):

@@ -129,6 +129,7 @@ async def test_join_fails_if_member_is_registered_with_another_disk(join: Join, 
     assert "deskraft cluster replace n4" in text
 
 
+@pytest.mark.slow
 async def test_join_fails_if_cluster_is_unreachable_or_not_bootstrapped(
     join: Join, replica: FakeReplica
 ) -> None:
@@ -142,6 +143,7 @@ async def test_join_fails_if_cluster_is_unreachable_or_not_bootstrapped(
     assert (code, "has not been bootstrapped yet" in text) == (EXIT_FAILED, True)
 
 
+@pytest.mark.slow
 async def test_join_points_to_the_runbook_if_a_certificate_has_expired(join, tmp_path, monkeypatch):
     authority = trustme.CA()
     authority.cert_pem.write_to_path(str(tmp_path / "ca.pem"))

@@ -47,6 +47,7 @@ async def test_missing_secret_or_weak_password_exits_with_code_2(
     assert capfd.readouterr().err.startswith(f"deskraft node: {ENV}, admin: ")
 
 
+@pytest.mark.slow
 async def test_port_in_use_exits_with_code_1(
     config: Config, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:

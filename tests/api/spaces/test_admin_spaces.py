@@ -249,6 +249,7 @@ async def test_special_hours_on_dst_and_leap_days_give_correct_slots(
         assert seen["affected"] == count
 
 
+@pytest.mark.slow
 async def test_seat_can_be_added_edited_retired_and_restored(node: Node) -> None:
     admin, alice = await node.admin(), await node.user()
     body = {"id": "N1", "label": "Nook", "zone": "attic", "attributes": ["quiet", "monitor"], "x": 3, "y": 4}

@@ -62,6 +62,7 @@ async def test_24_hour_space_shows_no_closing_at_midnight(node: Node) -> None:
     assert summarise(seats["D1"]) == ("free", None, None)
 
 
+@pytest.mark.slow
 async def test_kiosk_shows_no_names_and_deletion_revokes_its_key(node: Node) -> None:
     clerk = await create_clerk(node)
     await create_booking(node, await node.user("vera.orlova"))

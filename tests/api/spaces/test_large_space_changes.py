@@ -51,6 +51,7 @@ async def test_space_update_applies_to_all_dates_of_four_year_monthly_recurring_
     assert (await agreed(node, HQ, {"timezone": "Europe/Berlin"}, "keep"))["affected"] == 48 - sundays
 
 
+@pytest.mark.slow
 async def test_space_update_cancels_affected_booking_as_far_ahead_as_year_2100(node: Node) -> None:
     await expect_ok(await post_booking(node, await node.user(), starts_at="2100-12-26T10:00:00+03:00"), 201)
     assert (await agreed(node, HQ, {"hours": {"sun": None}}))["cancelled"] == 1
@@ -81,6 +82,7 @@ async def test_space_update_affecting_many_bookings_cancels_them_over_several_lo
     assert statuses(node) == ["cancelled"] * 10 + ["confirmed"]
 
 
+@pytest.mark.slow
 async def test_booking_made_after_space_update_is_not_cancelled_by_its_deferred_cleanup(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -63,6 +63,7 @@ def test_joined_response_parts_decompress_as_one_gzip_stream() -> None:
     assert joined.tag != JoinedContent([Content(body) for body in bodies[::-1]]).tag
 
 
+@pytest.mark.slow
 async def test_booking_rebuilds_cached_availability_only_for_its_own_block_of_seats(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -78,6 +79,7 @@ async def test_booking_rebuilds_cached_availability_only_for_its_own_block_of_se
         assert len(built) == blocks
 
 
+@pytest.mark.slow
 async def test_availability_from_cached_blocks_equals_uncached_result(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -116,6 +118,7 @@ async def test_availability_from_cached_blocks_equals_uncached_result(
     assert {"running", "beyond-horizon", "too-late-to-book", "too-close", "seated-elsewhere"} <= seen
 
 
+@pytest.mark.slow
 async def test_optimised_suggestions_equal_ranking_of_all_seats(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -177,6 +177,7 @@ def large_png(*more: bytes) -> bytes:
     return png(6_000, 4_000, *more, png_chunk(b"IDAT", random.Random(1).randbytes(3 * MAX_PICTURE_BYTES)))
 
 
+@pytest.mark.slow
 async def test_large_image_can_be_uploaded_in_one_request(node: Node) -> None:
     admin = await node.admin()
     assert (await node.put(HQ + "/picture", body(large_png()), admin)).status == 204

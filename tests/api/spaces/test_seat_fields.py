@@ -107,6 +107,7 @@ async def test_invalid_seat_field_value_is_rejected(node: Node, fields: dict[str
     assert problem["errors"][0]["pointer"] == f"/fields/{next(iter(fields))}"
 
 
+@pytest.mark.slow
 async def test_waitlisted_user_is_only_given_seat_with_matching_custom_fields(node: Node) -> None:
     admin, alice = await define_seat_fields(node), await node.user()
     held = await expect_ok(await node.post(BOOKINGS, TOMORROW_AT_TEN | {"seat_id": "A2"}, admin), 201)

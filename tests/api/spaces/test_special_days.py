@@ -118,6 +118,7 @@ async def add_holidays_by_table(node: Node) -> dict[str, Any]:
     return await expect_ok(await node.post(CLOSURES, table, await node.admin()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("add", [add_holidays, add_holidays_by_dates, add_holidays_by_table])
 async def test_later_holiday_closes_its_day_unless_that_single_day_has_its_own_hours(node, add):
     await set_days(node, 24)

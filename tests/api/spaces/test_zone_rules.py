@@ -146,6 +146,7 @@ async def test_retired_seat_neither_prevents_a_change_of_case_nor_gives_new_seat
     assert stored(node)["LOFT"] == ("acme",)
 
 
+@pytest.mark.slow
 async def test_typed_name_means_the_zone_with_seats_and_not_an_older_rule_without_any(node):
     admin = await arrange(node, {"A1": "Hall"}, {"loft": RESERVED})
     state = node.replica.state

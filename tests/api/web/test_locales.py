@@ -87,6 +87,7 @@ def test_translations_have_all_plural_forms_and_same_placeholders() -> None:
         assert all(each == places["en"] for each in places.values()), (key, places)
 
 
+@pytest.mark.slow
 def test_every_key_used_by_scripts_has_a_translation() -> None:
     known = load_translations("en")
     named = 0
@@ -103,6 +104,7 @@ def test_every_refusal_that_the_page_can_show_has_a_text() -> None:
     assert {code for code in codes if f"problem.{code}" not in known} == UNSAID_PROBLEMS
 
 
+@pytest.mark.slow
 def test_no_translation_key_is_unused() -> None:
     """Every key must appear in a script, either as a literal or as a match of a template string."""
     keys = load_translations("en").keys()
@@ -129,6 +131,7 @@ def test_csv_export_labels_match_previous_release(language: str) -> None:
     }
 
 
+@pytest.mark.slow
 def test_scripts_send_only_supported_languages_to_api() -> None:
     """Requests must use `apiLanguage()`, because `language()` may return `de` or `kk`, which the API rejects."""
     sent = re.compile(r"\blanguage(: |=).*\b(language|locale)\(\)")

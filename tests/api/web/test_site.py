@@ -80,6 +80,7 @@ def test_every_text_is_delivered() -> None:
     assert not keys - set(re.findall(r'"([\w.-]+)":', sent))
 
 
+@pytest.mark.slow
 def test_every_module_is_in_exactly_one_bundle() -> None:
     texts = {name: file.body.decode() for name, (_, file) in files().items() if name in BUNDLES}
     assert "console.log" not in texts["app.js"]
@@ -91,6 +92,7 @@ def test_every_module_is_in_exactly_one_bundle() -> None:
         assert sorted(made) == [0, 0, 1], path
 
 
+@pytest.mark.slow
 def test_no_element_id_is_used_by_two_files() -> None:
     """The browser's layout check sees only what is on the screen together, and some elements appear rarely."""
     owners: dict[str, Path] = {}
@@ -297,6 +299,7 @@ async def test_missing_app_script_is_replaced_by_reload_script(node: Node) -> No
     assert answer.headers["Cache-Control"] == "no-store"
 
 
+@pytest.mark.slow
 async def test_unbundled_site_serves_each_module_separately() -> None:
     site = Site(bundled=False)
     served = {address.partition("/")[2]: file.body for address, file in site.files.items()}

@@ -188,6 +188,7 @@ async def test_queued_email_is_skipped_and_marked_delivered_if_user_unsubscribes
     assert [each.has_event for each in post.server.received] == [False]
 
 
+@pytest.mark.slow
 async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email_per_date(post: Post) -> None:
     post = Post(World(version=1), post.transport, post.server)
     await post.listens("ann")
@@ -211,6 +212,7 @@ async def test_recurring_booking_made_before_rules_upgrade_gets_one_update_email
         assert changed[0]["SEQUENCE"] > events[0]["SEQUENCE"]
 
 
+@pytest.mark.slow
 async def test_creating_moving_or_cancelling_recurring_booking_sends_one_email_each(post: Post) -> None:
     await post.listens("ann")
     assert book_series(post.world).ok
@@ -280,6 +282,7 @@ async def test_delayed_email_about_new_recurring_booking_omits_cancelled_dates(p
     assert subject == f"Booked: A1, HQ · {FRIDAYS.format(22)}"
 
 
+@pytest.mark.slow
 async def test_user_booking_on_behalf_of_another_cannot_flood_their_mailbox(
     post: Post, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -121,6 +121,7 @@ async def test_record_waits_if_the_server_closes_with_the_end_of_its_handshake(s
     assert "closes the connection early" in result.why
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", VERSIONS)
 async def test_record_is_repeated_if_a_server_omits_its_usual_close_notify(
     siem: Siem, version: ssl.TLSVersion

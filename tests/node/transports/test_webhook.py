@@ -228,6 +228,7 @@ async def test_endless_response_body_is_read_only_up_to_limit() -> None:
         assert (await poster.post(receiver.url, message("1.1"), [RAW_KEY])).status in (200, 204)
 
 
+@pytest.mark.slow
 async def test_gzip_bomb_response_is_not_decompressed() -> None:
     async def bomb(_: web.Request) -> web.StreamResponse:
         return web.Response(body=gzip.compress(bytes(50 << 20)), headers={"Content-Encoding": "gzip"})

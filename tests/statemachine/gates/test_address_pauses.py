@@ -358,6 +358,7 @@ def test_upgrade_pauses_the_listed_address_that_a_leaver_has_lost_to_a_successor
     assert (settings_of(life).address, life.reset("ada").ok) == (OLD, False)
 
 
+@pytest.mark.slow
 def test_upgrade_of_many_accounts_continues_in_parts_within_the_work_budget():
     life = Life(10)
     user_ids = [f"user{number}" for number in range(400)]
@@ -386,6 +387,7 @@ def large_office():
     return life
 
 
+@pytest.mark.slow
 def test_import_waits_for_the_upgrades_step():
     world = large_office().world
     password_hash = world.state.accounts.users["root"].password_hash
@@ -397,6 +399,7 @@ def test_import_waits_for_the_upgrades_step():
     assert world.do(ada, scope="root", session="before").ok
 
 
+@pytest.mark.slow
 def test_reset_link_of_a_returner_waits_for_the_upgrades_step_and_then_fails():
     life = large_office()
     assert life.lists("ada", OLD).ok

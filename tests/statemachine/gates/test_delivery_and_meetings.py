@@ -144,6 +144,7 @@ def subscribe_to_reports(world: World, count: int) -> None:
     assert all(outcome.ok for outcome in world.batch(*envelopes))
 
 
+@pytest.mark.slow
 def test_one_log_entry_triggers_all_monthly_reports_in_rules_version_2() -> None:
     """The version 2 release lacks `REPORTS_PER_ENTRY`, so it cannot be lowered when that release replays this log. The test
     exceeds its real value.

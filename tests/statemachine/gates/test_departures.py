@@ -39,6 +39,7 @@ def test_upgrade_cancels_nothing_of_a_blocked_account():
     assert world.state.bookings.by_id["b1"].status == "confirmed"
 
 
+@pytest.mark.slow
 def test_many_bookings_are_freed_within_the_work_budget_across_a_restart():
     world = LargeOffice(1)
     for number in range(500):
@@ -56,6 +57,7 @@ def test_many_bookings_are_freed_within_the_work_budget_across_a_restart():
     assert_valid_and_restorable(world)
 
 
+@pytest.mark.slow
 def test_deleting_a_leaver_waits_until_all_held_bookings_are_annulled():
     world = LargeOffice(1)
     for number in range(500):

@@ -114,6 +114,7 @@ async def test_time_lost_before_desk_became_usable_again_stays_refunded(
     assert await office.left() == left
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("then", "left"), [("waits", 2), ("end", 3), ("cancel", 3)])
 @pytest.mark.parametrize("in_bulk", [False, True])
 async def test_renaming_room_after_its_outage_keeps_refund(
@@ -196,6 +197,7 @@ async def test_pass_of_booking_cancelled_by_staff_is_extended_if_space_stays_clo
     assert await lots(office) == [(1, None, office.day(valid_until))]
 
 
+@pytest.mark.slow
 async def test_room_booking_is_charged_only_for_usable_hours(office: PassOffice) -> None:
     await sell_room_hours(office, 8)
     await office.post(HQ + "/checkin", {"grace_minutes": 15})
@@ -247,6 +249,7 @@ async def test_pass_refunded_because_space_closed_gets_later_expiry_date(office:
     assert await lots(office) == [(1, None, office.day(32))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("hour", "left"), [(10, 1), (13, 0)])
 async def test_staff_cancelling_walk_in_within_an_hour_refunds_pass(
     office: PassOffice, hour: int, left: int
@@ -263,6 +266,7 @@ async def test_staff_cancelling_walk_in_within_an_hour_refunds_pass(
 # --- Charges inside the cancellation cutoff.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", ["end", "move"])
 @pytest.mark.parametrize(
     ("cutoff", "grace", "left"), [(0, 0, 7), (120, 0, 5), (DAY_MINUTES, 0, 0), (120, 15, 0)]
@@ -318,6 +322,7 @@ async def import_as_paid(office: PassOffice, seat: str) -> str:
     return next(f"{BOOKINGS}/{booking['id']}" for booking in bookings if booking["seat_id"] == seat)
 
 
+@pytest.mark.slow
 async def test_room_imported_as_paid_is_charged_only_for_added_time(office: PassOffice) -> None:
     await sell_room_hours(office, 3)
     booking = await import_as_paid(office, ROOM)
@@ -383,6 +388,7 @@ async def test_waitlist_and_suggested_replacement_seats_prefer_desks_that_need_n
     assert await office.left() == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("then", ["cancels", "stays away", "checks in", "had time", "got it at once"])
 async def test_booking_made_from_waitlist_at_short_notice_is_refundable_until_check_in(
     office: PassOffice, then: str
@@ -409,6 +415,7 @@ async def test_booking_made_from_waitlist_at_short_notice_is_refundable_until_ch
 # --- Pass validity and expiry dates.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("unit", "seat"), [("day", "A1"), ("room_hour", ROOM)])
 async def test_pass_cannot_pay_for_booking_after_its_last_valid_date(
     office: PassOffice, unit: str, seat: str
@@ -427,6 +434,7 @@ async def test_pass_cannot_pay_for_booking_after_its_last_valid_date(
     assert await office.totals("balance", "expired") == [0, 1]
 
 
+@pytest.mark.slow
 async def test_cancelling_before_deadline_refunds_pass_that_expires_last(office: PassOffice) -> None:
     await office.grant(1, expires_on=office.day(1))
     await office.grant(1, expires_on=office.day(20))
@@ -470,6 +478,7 @@ async def test_pass_ledger_records_date_of_every_charge_and_survives_user_erasur
     assert "alice" not in text.lower()
 
 
+@pytest.mark.slow
 async def test_repeated_moves_and_cancellations_cannot_evict_charges_from_ledger(
     office: PassOffice, monkeypatch
 ) -> None:
@@ -487,6 +496,7 @@ async def test_repeated_moves_and_cancellations_cannot_evict_charges_from_ledger
     assert totals == Counter({None: 9, office.day(1): -1})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limit", "holder"),
     [

@@ -61,6 +61,7 @@ async def test_move_away_from_the_own_desk_is_charged_and_back_is_refunded(offic
         assert await office.left() == left
 
 
+@pytest.mark.slow
 async def test_new_fixed_desk_refunds_bookings_on_its_own_dates_and_weekdays(office, unit):
     await office.grant(5, unit=unit)
     for day in 2, 3, 9, 16:
@@ -134,6 +135,7 @@ async def test_undo_brings_no_second_free_replacement(office, unit):
     assert await office.left() == 4
 
 
+@pytest.mark.slow
 async def test_holder_without_passes_is_offered_desks_on_the_day_of_the_outage(office):
     await rent(office)
     await break_desk(office, 2, first_hour=14)

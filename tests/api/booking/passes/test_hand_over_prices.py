@@ -56,6 +56,7 @@ async def test_paid_meeting_is_free_for_a_receiver_with_a_flat_rate(office):
     assert await balances(office, "balance", UNIT) == {"alice": 5, "bob": 5}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("holder", [{}, {"group_id": "team"}])
 async def test_giver_who_paid_still_does_and_a_cancellation_leaves_no_negative_hours(office, holder):
     await office.grant(5, unit=UNIT, **holder)
@@ -103,6 +104,7 @@ async def test_giver_who_pays_is_still_charged_after_the_receiver_moves_the_meet
     assert await billed(office, 3, 4, UNIT) == {"alice": (3, 0)}
 
 
+@pytest.mark.slow
 async def test_what_a_group_owed_stays_the_groups(office):
     await office.grant(9, unit=UNIT, **PLAN, renews_on=office.day(5), group_id="team")
     await office.book(10, seat=ROOM, slots=3)

@@ -44,6 +44,7 @@ async def test_plan_renews_at_the_last_spaces_midnight_and_leaves_a_pack_alone(s
     assert await sold.totals("granted", "expired") == [130, 76]
 
 
+@pytest.mark.slow
 async def test_packs_keep_their_dates_beside_a_plan_even_in_a_full_balance(sold):
     for day in range(1, 5):
         await sold.book(day, slots=10)
@@ -70,6 +71,7 @@ async def test_plan_survives_an_empty_balance_and_refusals_name_its_renewal(sold
     assert await standing(sold) == (38, "2051-03-31")
 
 
+@pytest.mark.slow
 async def test_previews_say_that_last_months_hours_are_not_refunded(sold):
     booking = await sold.book(40, slots=3)
     assert (await sold.get(booking))["paid"]["expires_at"].startswith("2051-02-28T05:00:00")
@@ -84,6 +86,7 @@ async def test_previews_say_that_last_months_hours_are_not_refunded(sold):
         assert await sold.left() == 40
 
 
+@pytest.mark.slow
 async def test_second_plan_applies_from_the_renewal_and_stopping_keeps_the_month(sold):
     await go_to(sold, "2051-02-10")
     line = await sold.grant(20, **PLAN)

@@ -73,6 +73,7 @@ async def test_basket_cannot_overdraw_a_later_month(sold):
     assert (problem["left"], problem["items"][1]["shortage"]["reason"]) == (240, "month-used")
 
 
+@pytest.mark.slow
 async def test_lost_time_extends_only_a_month_that_has_begun(sold):
     for day in APRIL + 19, MAY:
         await sold.book(day, slots=2)
@@ -97,6 +98,7 @@ async def test_lowered_plan_is_previewed_and_a_shorter_booking_first_gives_up_wh
     assert await sold.totals("balance", "not_covered") == [10, 1]
 
 
+@pytest.mark.slow
 async def test_bookings_say_when_the_plan_no_longer_covers_their_date(sold):
     async def flags():
         bookings = sorted((await sold.get(BOOKINGS))["items"], key=lambda booking: booking["starts_at"])
@@ -121,6 +123,7 @@ async def test_undo_cannot_draw_hours_that_were_spent_or_stopped_since(sold):
     await sold.refused(f"{second}/restore", None)
 
 
+@pytest.mark.slow
 async def test_plan_that_restarts_on_another_day_takes_over_what_was_drawn(sold):
     early = await sold.book(APRIL + 2, slots=3)
     late = await sold.book(APRIL + 20, slots=4)
@@ -133,6 +136,7 @@ async def test_plan_that_restarts_on_another_day_takes_over_what_was_drawn(sold)
     assert await left(sold, 10, APRIL + 8, APRIL + 9) == [16, 6, 6]
 
 
+@pytest.mark.slow
 async def test_second_plan_changes_the_kind_from_the_renewal_and_pays_what_was_drawn(hourly):
     await hourly.grant(10, **MONTHLY)
     await hourly.grant(8, **PLAN)
@@ -183,6 +187,7 @@ async def test_correction_can_name_the_plans_month(sold):
     assert await left(sold, 1, APRIL) == [7, 10]
 
 
+@pytest.mark.slow
 async def test_booking_and_cancelling_ahead_pushes_nothing_out_of_a_full_ledger(sold):
     await sold.book(APRIL, slots=2)
     before = list(sold.node.replica.state.passes.ledger.values())
@@ -365,6 +370,7 @@ async def moved_to_april(hourly):
     return paid
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("today", "owed"), [(APRIL - 1, 0), (APRIL, 1)])
 async def test_refund_pays_what_is_not_covered_until_that_month_is_finished(
     hourly, moved_to_april, today, owed
@@ -375,6 +381,7 @@ async def test_refund_pays_what_is_not_covered_until_that_month_is_finished(
     assert await left(hourly, APRIL + 5) == [owed]
 
 
+@pytest.mark.slow
 async def test_correction_and_undo_leave_a_finished_months_debt(hourly, moved_to_april):
     await hourly.go_to(APRIL + 1, 9)
     assert (await correct(hourly, 2, applies_to="month")).ok

@@ -51,6 +51,7 @@ async def test_plain_number_is_refused_if_holder_can_spend_two_other_units(offic
     assert "room_hour or desk_hour" in await refusal.text()
 
 
+@pytest.mark.slow
 async def test_plain_number_is_days_while_nothing_charges_the_holder(office):
     await office.set(policy={"passes_required": False})
     assert await preview(office, "login,Остаток\nalice,10") == (["day"], [])
@@ -109,6 +110,7 @@ async def test_unnamed_unit_follows_the_seats_of_the_only_zone_that_costs_passes
     assert line["unit"] == unit
 
 
+@pytest.mark.slow
 async def test_plain_hours_are_a_question_if_the_holder_can_spend_only_days(office):
     await change_space(office, "/seats/B1", {"kind": "desk"})
     await office.set(policy={"desks_by_hour": False})

@@ -324,6 +324,7 @@ async def test_whole_day_slot_after_clock_change_on_weekday_costs_one_day(
     assert [line["date"] for line in ledger if line["kind"] == "spent"] == [starts_at[:10]]
 
 
+@pytest.mark.slow
 async def test_room_is_charged_by_duration_and_unused_time_is_refunded(office: PassOffice) -> None:
     await expect_ok(await office.node.patch(HQ + "/seats/B1", {"kind": "room", "capacity": 4}, office.admin))
     await office.grant(5)

@@ -34,6 +34,7 @@ async def test_room_hours_are_refused_under_flat_rate_until_a_zone_charges_for_r
     assert warnings_of(await office.post(PASSES, room_hours(office), status=201)) == []
 
 
+@pytest.mark.slow
 async def test_later_plans_changed_plans_and_corrections_of_free_rooms_only_warn(office):
     await change_space(office, "/seats/B1", ROOM)
     await office.set(group_policies=TEAM_IS_FLAT)

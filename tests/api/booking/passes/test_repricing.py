@@ -109,6 +109,7 @@ async def test_room_in_a_charged_zone_stays_paid_under_a_flat_rate(office):
     assert await billed(office, 0, 5, "room_hour") == {"alice": (2, 0)}
 
 
+@pytest.mark.slow
 async def test_booking_from_before_passes_were_required_stays_free(office):
     await office.set(policy={"passes_required": False})
     await office.book(2)
@@ -129,6 +130,7 @@ async def test_block_neither_ends_a_flat_rate_nor_hides_its_end(office, is_ended
     assert await billed(office, 0, 5) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("had_flat_rate", [False, True])
 async def test_booking_that_was_imported_as_paid_stays_paid(office, had_flat_rate):
     await by_own_limits(office, on=had_flat_rate)
@@ -140,6 +142,7 @@ async def test_booking_that_was_imported_as_paid_stays_paid(office, had_flat_rat
     assert (await billed(office, 0, 5), payment.paid[0].lot.amount) == ({}, 120)
 
 
+@pytest.mark.slow
 async def test_booking_is_priced_at_the_start_that_it_has_after_an_undo_and_an_extension(office):
     await office.grant(1, unit="desk_hour")
     await by_own_limits(office, on=True)
@@ -155,6 +158,7 @@ async def test_booking_is_priced_at_the_start_that_it_has_after_an_undo_and_an_e
     assert await billed(office, 0, 5) == {"alice": (3, 2)}
 
 
+@pytest.mark.slow
 async def test_cancelled_booking_and_closed_day_are_not_charged(office):
     await by_own_limits(office, on=True)
     cancelled, _ = [await office.book(days) for days in (2, 3)]
@@ -165,6 +169,7 @@ async def test_cancelled_booking_and_closed_day_are_not_charged(office):
     assert await billed(office, 0, 5) == await balances(office, "not_covered") == {}
 
 
+@pytest.mark.slow
 async def test_two_desks_on_one_date_cost_one_desk_day(office):
     await office.set(policy={"desks_by_hour": False})
     await by_own_limits(office, on=True)

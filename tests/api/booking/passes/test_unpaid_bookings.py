@@ -142,6 +142,7 @@ async def test_unpaid_booking_goes_before_a_waitlist_entry(office):
     assert [each["status"] for each in (await office.get(BOOKINGS))["items"]] == ["confirmed"] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_told", "expected"), [(True, [True, False]), (False, [True, True])])
 async def test_only_a_last_day_that_the_member_was_told_holds_payments_back(office, is_told, expected):
     bookings = await book_unpaid(office, 3, 5)
@@ -162,6 +163,7 @@ async def test_nothing_is_paid_early_during_a_block(office):
     assert await are_paid(office, bookings) == [True]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("unblocked_at", "expected"), [(13, {"alice": (4, 4)}), (14, {})])
 async def test_unpaid_desk_of_a_blocked_member_is_charged_only_after_an_unblock_before_its_end(
     office, unblocked_at, expected
@@ -175,6 +177,7 @@ async def test_unpaid_desk_of_a_blocked_member_is_charged_only_after_an_unblock_
     assert await billed(office, 0, 5) == expected
 
 
+@pytest.mark.slow
 async def test_unpaid_meeting_of_a_blocked_member_is_invoiced(office):
     await book_unpaid(office, 2, seat=ROOM)
     await office.act("block")
@@ -182,6 +185,7 @@ async def test_unpaid_meeting_of_a_blocked_member_is_invoiced(office):
     assert await billed(office, 0, 5, "room_hour") == {"alice": (4, 4)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("terms", [{}, PLAN], ids=["pack", "plan"])
 async def test_undoing_a_last_day_refunds_the_desks_of_its_block(office, terms):
     await sell(office, 40, **terms)
@@ -197,6 +201,7 @@ async def test_undoing_a_last_day_refunds_the_desks_of_its_block(office, terms):
     assert await billed(office, 0, 6, "room_hour") == {"alice": (1, 0)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("by_list", "expected"), [(True, {}), (False, {"alice": (2, 0)})])
 async def test_lifting_a_block_refunds_only_if_the_membership_had_ended(office, by_list, expected):
     await sell(office, 2)
@@ -210,6 +215,7 @@ async def test_lifting_a_block_refunds_only_if_the_membership_had_ended(office, 
     assert await billed(office, 0, 6) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["own limits", "membership", "group's limits"])
 async def test_ending_a_flat_rate_says_what_it_leaves_to_pay(office, way):
     await sell(office, 4)
@@ -228,6 +234,7 @@ async def test_ending_a_flat_rate_says_what_it_leaves_to_pay(office, way):
     assert {each["unit"]: each["amount"] for each in warnings} == {"desk_hour": 8, "room_hour": 1}
 
 
+@pytest.mark.slow
 async def test_members_balance_examines_no_booking_of_a_colleague(office, monkeypatch):
     await sell(office, 40, group_id="team", **PLAN, renews_on=office.day(1))
     for day in 2, 3:
@@ -243,6 +250,7 @@ async def test_members_balance_examines_no_booking_of_a_colleague(office, monkey
     assert examined
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("answer", "left"), [("approve", 5), ("decline", 2)])
 async def test_unpaid_pending_change_needs_passes_for_its_longer_place(office, answer, left):
     await change_space(office, "/seats/A2", {"zone": "quiet"})
@@ -258,6 +266,7 @@ async def test_unpaid_pending_change_needs_passes_for_its_longer_place(office, a
     assert await office.totals("balance", "unpaid") == [left, 0]
 
 
+@pytest.mark.slow
 async def test_unpaid_approved_place_counts_what_its_request_has_paid(office):
     await change_space(office, "/seats/A2", {"zone": "quiet"})
     await office.set(zone_rules=[{"zone": "quiet", "groups": [], "approval_minutes": 6000}])

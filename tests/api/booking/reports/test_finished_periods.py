@@ -83,6 +83,7 @@ async def test_flat_rate_that_is_taken_back_on_the_same_day_is_not_invoiced(offi
     assert await fees(office, NOVEMBER) == {}
 
 
+@pytest.mark.slow
 async def test_flat_rate_pauses_during_a_block(office):
     await set_flat_rate(office)
     for days, action in ((2, "block"), (5, "unblock")):
@@ -143,6 +144,7 @@ async def upgrade(office):
     assert (await office.node.replica.execute(RaiseVersion(11), **terms)).ok
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("version_10")
 @pytest.mark.parametrize("is_held", [True, False])
 async def test_member_blocked_before_the_upgrade_keeps_the_flat_rate_until_the_block(office, is_held):
@@ -153,6 +155,7 @@ async def test_member_blocked_before_the_upgrade_keeps_the_flat_rate_until_the_b
     assert await fees(office, DECEMBER) == {"alice": [("12-01", "12-09")]}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("version_10")
 async def test_return_after_the_upgrade_leaves_the_earlier_flat_rate_as_it_was(office):
     await block_both(office)
@@ -163,6 +166,7 @@ async def test_return_after_the_upgrade_leaves_the_earlier_flat_rate_as_it_was(o
     assert await fees(office, DECEMBER) == {"alice": [("12-01", "12-09"), ("12-20", "12-31")]}
 
 
+@pytest.mark.slow
 async def test_hand_over_leaves_a_fixed_desks_past_with_its_holder(office):
     await assign(office, "A2", office.alice_id)
     await go_to(office, 18)
@@ -173,6 +177,7 @@ async def test_hand_over_leaves_a_fixed_desks_past_with_its_holder(office):
     assert await fees(office, DECEMBER, "fixed_desks") == expected
 
 
+@pytest.mark.slow
 async def test_finished_week_is_the_same_after_every_change_of_seats_and_hours(office):
     await office.grant(10)
     outage = {"starts_at": office.place(2)["starts_at"], "ends_at": office.place(4)["starts_at"]}
@@ -203,6 +208,7 @@ async def test_finished_week_is_the_same_after_every_change_of_seats_and_hours(o
     assert await all_reports(office, week) == before
 
 
+@pytest.mark.slow
 async def test_fixed_desks_past_days_are_the_same_in_another_time_zone(office):
     desk = {"seat_id": "B1", "user_id": office.bob_id, "from": office.day(0), "weekdays": ["mon", "wed"]}
     await act(office, "/api/v1/spaces/hq/assignments", desk)
@@ -212,6 +218,7 @@ async def test_fixed_desks_past_days_are_the_same_in_another_time_zone(office):
     assert await all_reports(office, NOVEMBER) == before
 
 
+@pytest.mark.slow
 async def test_new_space_is_left_out_of_the_occupancy_of_earlier_periods(office):
     path = f"{REPORTS}/occupancy?by=space"
     await go_to(office, 12)
@@ -233,6 +240,7 @@ async def test_new_hours_and_seats_count_from_their_change(office):
     assert rows["new"] == 120
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", ["closed day", "weekday", "outage", "retired seat", "retired space"])
 async def test_booking_that_is_kept_in_closed_time_has_no_hours(office, loss):
     await office.grant(1)
@@ -291,6 +299,7 @@ async def packs_sold(office):
     return [report["total"]["pack_days"] for report in reports]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_booked", [False, True])
 async def test_sale_keeps_its_month_when_a_space_is_added_or_moved(office, is_booked):
     await go_to(office, 9, 9)  # It is 1 December in New York, the westernmost space, but not in Honolulu.
@@ -332,6 +341,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("subject", CHANGES)
 async def test_report_is_marked_once_settings_of_its_dates_are_evicted(office, monkeypatch, subject):
     async def marks(month):

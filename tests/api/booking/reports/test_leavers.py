@@ -52,6 +52,7 @@ async def test_later_desks_leave_the_reports_at_the_block_and_stay_out(office):
     assert (await reports(office, 0, 1), await reports(office, 2, 30)) == (until_last_day, later)
 
 
+@pytest.mark.slow
 async def test_deleting_a_leaver_within_seven_days_keeps_the_later_desks_out(office):
     await office.assign()
     for days in (3, 20):
@@ -68,6 +69,7 @@ async def test_deleting_a_leaver_within_seven_days_keeps_the_later_desks_out(off
     assert_valid_state(office.state)
 
 
+@pytest.mark.slow
 async def test_unblocking_within_seven_days_brings_the_bookings_back(office):
     await office.book(3)
     before = figures(*await reports(office, 2, 5))
@@ -78,6 +80,7 @@ async def test_unblocking_within_seven_days_brings_the_bookings_back(office):
     assert figures(*await reports(office, 2, 5)) == before == (["alice"], 1, 60, 60)
 
 
+@pytest.mark.slow
 async def test_what_a_leaver_drew_from_the_next_month_of_a_plan_is_not_invoiced(office):
     await office.set(policy={"passes_required": True, "desks_by_hour": True})
     plan = {"unit": "desk_hour", "amount": 8, "repeat": "monthly", "pays_for": "own-month"}
@@ -99,6 +102,7 @@ async def test_meeting_after_the_last_day_stays_in_the_reports(office):
     assert (total["room_hours"], total["charged_room_hours"]) == (1, 1)
 
 
+@pytest.mark.slow
 async def test_no_flat_rate_or_fixed_desk_is_invoiced_after_the_last_day(office):
     limits = {"policies": [{"space_id": "hq", "policy": {"passes_required": False}}]}
     assert (await office.node.post(f"{USERS}/{office.alice_id}/limits", limits, office.admin)).ok
@@ -116,6 +120,7 @@ async def test_no_flat_rate_or_fixed_desk_is_invoiced_after_the_last_day(office)
     assert (await reports(office, 6, 15))[0]["rows"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["unblock", "delete"])
 async def test_day_after_a_lists_date_is_not_invoiced_once_the_last_day_is_forgotten(office, ending):
     limits = {"policies": [{"space_id": "hq", "policy": {"passes_required": False}}]}
@@ -137,6 +142,7 @@ async def debts(office, unit):
     return owed
 
 
+@pytest.mark.slow
 async def test_passes_and_months_end_agree_that_a_leaver_owes_a_meeting_and_no_desk(office):
     await change_space(office, f"/seats/{ROOM}", {"kind": "room", "capacity": 4})
     for unit, seat in ("day", "A1"), ("room_hour", ROOM):
@@ -149,6 +155,7 @@ async def test_passes_and_months_end_agree_that_a_leaver_owes_a_meeting_and_no_d
         assert await balances(office, "drawn_ahead", "room_hour") == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_deleted", [False, True])
 async def test_group_owes_a_colleagues_desk_and_not_a_blocked_leavers(office, is_deleted):
     await office.grant(4, group_id="team", **PLAN, renews_on=office.day(5))
@@ -178,6 +185,7 @@ async def test_deleting_a_blocked_subscriber_sells_no_month(office, action, body
     assert (await reports(office, -1, 60))[0]["total"]["plan_days"] == 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("payer", ["pack", "plan", "group's plan"])
 @pytest.mark.parametrize("by_hour", [False, True])
 async def test_desk_at_which_a_leaver_checked_in_on_the_extra_day_stays_charged(node, payer, by_hour):

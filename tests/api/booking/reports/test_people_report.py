@@ -86,6 +86,7 @@ async def test_erased_members_and_guests_without_names_share_one_row(office):
     ]
 
 
+@pytest.mark.slow
 async def test_report_beyond_retention_has_no_names_and_says_that_charges_are_missing(office):
     await office.set(keep_history_months=1)
     await office.grant(1)
@@ -157,6 +158,7 @@ async def test_report_warns_of_a_charge_that_a_full_ledger_has_deleted(office, m
     assert await is_incomplete(office, 1, 5)
 
 
+@pytest.mark.slow
 async def test_workbook_has_numbers_and_keeps_names_as_text(office):
     await office.book(1, slots=2, token=office.admin, guest={"name": "=1+1"})
     response = await office.node.get(path(office) + "&format=xlsx", office.admin)

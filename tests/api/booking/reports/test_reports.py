@@ -162,6 +162,7 @@ def summarise(view: dict[str, Any], *names: str) -> dict[str, tuple[int, ...]]:
     }
 
 
+@pytest.mark.slow
 async def test_bookings_report_counts_people_cancellations_and_no_shows(node: Node) -> None:
     """The clock starts at noon on 2026-11-22, so a booking for 1 December is made nine days ahead."""
     admin = await node.admin()

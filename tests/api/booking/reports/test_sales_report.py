@@ -141,6 +141,7 @@ async def test_report_says_when_a_full_ledger_has_merged_its_sales(office, monke
     assert flags == [True, False]
 
 
+@pytest.mark.slow
 async def test_workbook_has_headings_in_each_language_of_the_page(office):
     await office.grant(40, **PLAN)
     for language in ("en", "de", "kk", "ru"):
@@ -203,6 +204,7 @@ async def delete_team(office):
     assert (await office.node.delete("/api/v1/admin/groups/team", office.admin)).status == 204
 
 
+@pytest.mark.slow
 async def test_deleted_group_keeps_its_name_and_owes_what_stays_booked(office):
     await office.grant(10, **PLAN, group_id="team")
     await office.book(1, slots=10)

@@ -50,6 +50,7 @@ async def test_addition_to_all_dates_keeps_each_list_and_cancels_nobody(room_off
     assert not [mail for mail in sent.values() if mail.calendar["METHOD"] == "CANCEL"]
 
 
+@pytest.mark.slow
 async def test_removal_and_addition_apply_together_and_reach_cancelled_dates(room_office):
     weekly = await Weekly().open(room_office)
     await expect_ok(await weekly.node.post(f"{weekly.dates[2]}/cancel", None, room_office.alice))
@@ -101,6 +102,7 @@ async def test_removing_and_adding_invites_again_as_far_as_the_room_allows(room_
     assert (await expect_ok(await edit(again)))["attendees"][0]["status"] == "invited"
 
 
+@pytest.mark.slow
 async def test_removing_and_adding_a_guest_renames_them_on_every_date_and_cancels_nothing(room_office, mails):
     weekly = await Weekly().open(room_office)
     await mails()

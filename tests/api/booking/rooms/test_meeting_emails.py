@@ -80,6 +80,7 @@ async def test_calendar_check_detects_wrong_recurrence_id(team, monkeypatch):
         await team.mails()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("date", "time", "slots", "rule"),
     [
@@ -190,6 +191,7 @@ async def test_invitations_sent_under_rules_version_3_are_updated_and_cancelled_
     await team.check_calendars()
 
 
+@pytest.mark.slow
 async def test_guest_can_decline_one_date_or_all_dates_and_is_reinvited_when_time_changes(team):
     series, client = await team.book("vera", "bob", rrule="FREQ=WEEKLY;COUNT=3"), team.node.client
     await team.mails()
@@ -274,6 +276,7 @@ async def test_repeated_changes_cannot_flood_attendees_with_mail(team, way):
     assert [(date.end, date.summary) for date in team.calendars["bob"].appointments] == expected
 
 
+@pytest.mark.slow
 async def test_attendees_get_mail_and_push_reminders_at_their_own_lead_times(team):
     device = Device("phone", "https://push.example.org", "key", "auth", "en", "kid", revision="1.0")
     team.state.accounts.put_choices(OwnChoices(team.ids["bob"], devices=(device,)))
@@ -307,6 +310,7 @@ async def test_attendees_get_mail_and_push_reminders_at_their_own_lead_times(tea
     assert "Your meeting starts in 15 minutes" in team.last["bob"].body("plain")
 
 
+@pytest.mark.slow
 async def test_meeting_reminders_from_one_organiser_are_capped(team):
     settings = team.state.notifications.settings[team.ids["bob"]]
     team.state.notifications.put_settings(replace(settings, kinds=(), remind_minutes=24 * 60))
@@ -318,6 +322,7 @@ async def test_meeting_reminders_from_one_organiser_are_capped(team):
     assert await team.mails() == {"bob": MAX_MEETING_REMINDERS_PER_USER}
 
 
+@pytest.mark.slow
 async def test_attendees_are_emailed_when_room_is_retired(team):
     path = await team.book("bob", "vera")
     await team.mails()
@@ -334,6 +339,7 @@ async def test_attendees_are_emailed_when_room_is_retired(team):
         ) == has_title
 
 
+@pytest.mark.slow
 async def test_erasing_organiser_cancels_series_in_attendee_calendars(team):
     await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=3")
     await team.mails()
@@ -342,6 +348,7 @@ async def test_erasing_organiser_cancels_series_in_attendee_calendars(team):
     assert team.calendars["bob"].appointments == team.calendars["vera"].appointments == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("grace", "opening"), [(0, "A staff member marked"), (15, "no check-in on time")])
 async def test_no_show_email_blames_a_missed_check_in_only_if_the_timer_released_it(team, grace, opening):
     await team.send("post", f"{BERLIN}/checkin", {"grace_minutes": grace}, "admin")
@@ -357,6 +364,7 @@ async def test_no_show_email_blames_a_missed_check_in_only_if_the_timer_released
     assert opening in team.last["alice"].body("plain")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("repeats", [{}, {"rrule": "FREQ=WEEKLY;COUNT=3"}])
 @pytest.mark.parametrize("slots", [3, 1])
 async def test_calendars_keep_a_meeting_that_everybody_has_left(team, repeats, slots):

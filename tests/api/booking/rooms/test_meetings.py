@@ -180,6 +180,7 @@ async def test_invitations_do_not_push_own_bookings_out_of_a_feed(room_office, m
     assert sorted(re.findall(r"TRANSP:(\w+)", "".join(events))) == ["OPAQUE", "TRANSPARENT"]
 
 
+@pytest.mark.slow
 async def test_invitations_are_updated_and_cancelled_with_the_booking(room_office, mails):
     node = room_office.node
     settings = Notifications(room_office.bob_id, "bob@example.org", "ru", ALL, 0, True, 0, 0, "1.0")
@@ -222,6 +223,7 @@ async def test_guest_can_decline_or_opt_out_by_link(room_office, mails):
     assert await mails() == {}
 
 
+@pytest.mark.slow
 async def test_mail_to_guests_has_daily_limits(room_office, mails):
     guests = [{"name": "G", "email": f"g{number}@example.org"} for number in range(MAX_ADDRESSES_PER_DAY + 1)]
     path = await room_office.book("B1", attendees=guests)

@@ -50,6 +50,7 @@ async def test_cli_finds_books_edits_and_declines_meeting(run):
     assert "there is no room" in await run("room", "book", *WHEN, "--room", "A2", status=2)
 
 
+@pytest.mark.slow
 async def test_cli_weekly_meeting_skips_taken_dates(run, room_office):
     await room_office.book("A1", 14, 8, token=room_office.bob)
     shown = await run("room", "book", *WHEN, "--with", "bob", "--rule", "FREQ=WEEKLY;COUNT=3")
@@ -57,6 +58,7 @@ async def test_cli_weekly_meeting_skips_taken_dates(run, room_office):
     assert len(json.loads(await run("room", "invitations", "--json", by="bob"))["items"]) == 2
 
 
+@pytest.mark.slow
 async def test_cli_changes_and_declines_whole_meeting_series(run):
     made = json.loads(
         await run("room", "book", *WHEN, "--guest", "Ada", "--rule", "FREQ=WEEKLY;COUNT=3", "--json")
@@ -72,6 +74,7 @@ async def test_cli_changes_and_declines_whole_meeting_series(run):
     assert "has no booking" in await run(*change, "--with", "bob", "--from", "b1", status=2)
 
 
+@pytest.mark.slow
 async def test_cli_booking_of_specific_room_checks_capacity_and_skips_taken_date(run, room_office):
     await room_office.book("A1", 14, token=room_office.bob)
     crowd = "--guest", "Ada", "--guest", "Vera", "--guest", "Oleg"
@@ -80,6 +83,7 @@ async def test_cli_booking_of_specific_room_checks_capacity_and_skips_taken_date
     assert "Not 2026-12-01 14:00: seat-taken" in shown and "2026-12-08 14:00–15:00" in shown
 
 
+@pytest.mark.slow
 async def test_cli_shows_room_limits_and_labels(run, room_office):
     await room_office.set(room_gap_minutes=15, room_policy={"longest_minutes": 60})
     shown = await run("space", "show", "hq", DESKRAFT_TOKEN=room_office.admin)
@@ -91,6 +95,7 @@ async def test_cli_shows_room_limits_and_labels(run, room_office):
     assert "Big Loft" in await run("history")
 
 
+@pytest.mark.slow
 async def test_cli_search_suggests_nearest_times_and_explains_missing_users(run):
     await run("room", "book", *WHEN, "--room", "B1")
     output = await run("room", "find", *WHEN, "--people", "6")
@@ -103,6 +108,7 @@ async def test_cli_search_suggests_nearest_times_and_explains_missing_users(run)
     assert "You have opted out" in await run("directory", "--unlisted")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "status"), [("Nobody", 1), ("bob", 2)])
 async def test_removing_unknown_name_is_refused_and_uninvited_user_is_usage_error(run, name, status):
     booking = json.loads(await run("room", "book", *WHEN, "--guest", "Vera", "--json"))

@@ -31,6 +31,7 @@ async def test_room_booking_is_exempt_from_one_seat_at_a_time(room_office):
     await room_office.book("D1", 12, space_id="berlin")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("policy", "code"),
     [
@@ -106,6 +107,7 @@ async def row_of(room_office, seat_id, day=1):
     return page, next(each for each in page["seats"] if each["id"] == seat_id)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("gap", [0, 1, 60, 61, 11 * 60, 24 * 60])
 async def test_room_slot_is_shown_as_free_exactly_when_bookable(room_office, gap):
     await room_office.set(room_gap_minutes=gap)

@@ -81,6 +81,7 @@ async def test_delayed_email_about_a_move_does_not_call_later_additions_unchange
     await team.check_calendars()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("then", "is_deferred"), [("keep", False), ("keep", True), ("cancel", False)])
 async def test_outage_under_many_dates_sends_one_email_to_each_person(team, monkeypatch, then, is_deferred):
     await team.book("bob", "vera", rrule="FREQ=DAILY;COUNT=32")
@@ -102,6 +103,7 @@ async def test_outage_under_many_dates_sends_one_email_to_each_person(team, monk
         assert then == "cancel" or ("Party" in mail.body("plain") and "Painting" in mail.body("plain"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["seat", "space", "address"])
 async def test_renaming_room_or_its_space_updates_calendars(team, way):
     await team.book("bob", "vera", rrule=f"{WEEKLY}3")
@@ -124,6 +126,7 @@ async def test_renaming_room_or_its_space_updates_calendars(team, way):
     assert await team.mails() == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["0.4.0", "current"])
 async def test_decline_link_works_after_its_first_dates_are_archived(team, release):
     series = await team.book("bob", "vera", rrule=f"{WEEKLY}10")

@@ -61,6 +61,7 @@ def test_move_that_takes_a_day_out_of_the_month_is_refused():
     assert refusal.value.errors[0][0] == "/date"
 
 
+@pytest.mark.slow
 async def test_preview_changes_nothing_and_its_alternative_is_booked_within_the_series(team):
     await occupy_room(team, "2026-12-01")
     body = DESK | {"space_id": "berlin", "seat_id": "D1", "rrule": "FREQ=WEEKLY;COUNT=3", "subject": "Budget"}
@@ -135,6 +136,7 @@ async def test_extension_of_a_version_4_series_keeps_the_time_to_which_most_date
     assert (await series_starts(team, series))[-3:] == ["12-15T14:00", "12-22T10:00", "12-29T14:00"]
 
 
+@pytest.mark.slow
 async def test_series_can_move_onto_its_own_dates(team):
     series = await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=3")
     await team.mails()
@@ -179,6 +181,7 @@ async def test_no_alternative_lies_on_the_day_of_another_date(team):
     assert [place["starts_at"][:10] for place in clash["alternatives"]] == ["2026-12-02"]
 
 
+@pytest.mark.slow
 async def test_extension_after_an_early_end_replaces_the_cancelled_dates_but_keeps_a_single_gap(team):
     series = await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=4")
     await team.send(
@@ -193,6 +196,7 @@ async def test_extension_after_an_early_end_replaces_the_cancelled_dates_but_kee
     assert [start[:5] for start in await series_starts(team, series)] == ["12-01", "12-08", "12-15", "12-29"]
 
 
+@pytest.mark.slow
 async def test_extension_invites_a_person_who_declined_one_date_but_not_one_who_declined_all(team):
     series = await team.book("bob", "carol", rrule="FREQ=WEEKLY;COUNT=3")
     dates = await team.dates(series)
@@ -269,6 +273,7 @@ async def test_series_lasts_for_years_and_its_owner_is_reminded_before_each_end(
     assert await team.mails() == {}, "a series that was ended early needs no reminder"
 
 
+@pytest.mark.slow
 async def test_deputy_extends_a_desk_series_and_the_owner_pays_for_the_dates_that_passes_cover(team):
     series = f"{SERIES}/{(await team.send('post', SERIES, DESK | {'rrule': 'FREQ=WEEKLY;COUNT=2'}))['id']}"
     assert (
@@ -283,6 +288,7 @@ async def test_deputy_extends_a_desk_series_and_the_owner_pays_for_the_dates_tha
     assert answer["items"][0]["booking"]["user_id"] == team.ids["alice"]
 
 
+@pytest.mark.slow
 async def test_export_lists_a_series_whose_first_date_was_restored(team):
     series = await team.book(rrule="FREQ=WEEKLY;COUNT=2")
     first = await team.send("post", f"{(await team.dates(series))[0]}/cancel")

@@ -89,6 +89,7 @@ async def test_every_email_about_a_series_gives_its_rule_and_exceptions(team):
     assert all("Budget" in mail.message["Subject"] for mail in team.server.received)
 
 
+@pytest.mark.slow
 async def test_organiser_is_told_all_declined_dates_in_her_language(team):
     settings = team.state.notifications.settings[team.ids["alice"]]
     team.state.notifications.put_settings(replace(settings, language="ru"))
@@ -148,6 +149,7 @@ async def test_mailbox_keeps_meeting_while_any_entry_has_its_address(team, repea
     assert team.calendars["bob"].appointments == []
 
 
+@pytest.mark.slow
 async def test_organiser_who_invited_her_own_address_keeps_the_meeting(team):
     path = await team.book("bob", rrule=f"{WEEKLY}3")
     for guests in [{"name": "Me", "email": "alice@example.org"}], []:
@@ -178,6 +180,7 @@ async def test_title_is_shown_to_whoever_booked_the_room_but_not_to_other_deputi
         assert subject == ("Board" if name in ("alice", booker) else None)
 
 
+@pytest.mark.slow
 async def test_times_follow_the_readers_clock_and_a_guests_the_organisers(team):
     team.state.accounts.put_choices(OwnChoices(team.ids["alice"], browser_time_format="12"))
     series = await team.book("bob", "vera", start="2027-02-04T11:00", rrule=f"{WEEKLY}3")
@@ -190,6 +193,7 @@ async def test_times_follow_the_readers_clock_and_a_guests_the_organisers(team):
     assert row(team, "bob", "When").startswith("Every Thursday, 23:00–00:00")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("repeat", [{}, {"rrule": f"{WEEKLY}3"}], ids=["once", "weekly"])
 async def test_restored_meeting_is_announced_as_restored(team, repeat):
     path = await team.book("bob", "vera", **repeat)
@@ -205,6 +209,7 @@ async def test_restored_meeting_is_announced_as_restored(team, repeat):
     ]
 
 
+@pytest.mark.slow
 async def test_date_with_a_pending_change_is_announced_as_restored_and_not_as_added(team):
     second = (await team.dates(await team.book(rrule=f"{WEEKLY}3")))[1]
     await team.send("patch", BERLIN, {"room_policy": {"approval_minutes": 600}}, "admin")
@@ -218,6 +223,7 @@ async def test_date_with_a_pending_change_is_announced_as_restored_and_not_as_ad
     assert "The change needs staff approval." in moved
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("if_affected", ["keep", "cancel"])
 async def test_retired_room_is_named_by_its_label(team, if_affected):
     room = f"{BERLIN}/seats/D1"
@@ -233,6 +239,7 @@ async def test_retired_room_is_named_by_its_label(team, if_affected):
         assert team.last["vera"].event["LOCATION"] == "Berlin, Oak"
 
 
+@pytest.mark.slow
 async def test_deleted_organisers_series_is_cancelled_with_all_its_dates_in_order(team):
     dates = await team.dates(await team.book("bob", "vera", start=THURSDAY, rrule=f"{WEEKLY}4"))
     await team.send("post", f"{dates[1]}/move", {"seat_id": "D2"})
@@ -248,6 +255,7 @@ async def test_deleted_organisers_series_is_cancelled_with_all_its_dates_in_orde
         assert team.calendars[name].appointments == []
 
 
+@pytest.mark.slow
 async def test_subject_and_text_begin_with_a_first_date_that_is_off_the_rule(team):
     series = await team.book("bob", "vera", start=THURSDAY, rrule=f"{WEEKLY}4")
     await team.send(
@@ -264,6 +272,7 @@ async def test_subject_and_text_begin_with_a_first_date_that_is_off_the_rule(tea
         assert team.last[name].message["Subject"].endswith("3 February 2027, 10:00 (UTC+1) and 3 more")
 
 
+@pytest.mark.slow
 async def test_update_names_the_dates_that_it_also_cancels(team, monkeypatch):
     monkeypatch.setattr(invitations, "INVITATION_BURST_PER_USER", 1)
     series = await team.book("vera", start=THURSDAY, rrule=f"{WEEKLY}4")
