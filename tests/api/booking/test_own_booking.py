@@ -163,6 +163,11 @@ async def test_command_tells_a_holder_to_release_the_fixed_desk_and_not_to_cance
     assert "Cancel or move that booking" in (await run(f"book A3 {DAY} 13")).stderr
 
 
+@pytest.mark.parametrize("words", ["0001-01-01 00:00", f"{DAY} 10 --slots {10**15}"])
+async def test_command_shows_the_refusal_of_a_time_that_cannot_be_computed(run, words):
+    assert (await run(f"book A1 {words}")).stderr.startswith("Refused: The body is not valid")
+
+
 async def test_command_says_when_a_booking_pauses_a_wait(node, alice, run):
     await create_booking(node, await node.user("bob"))
     entry = await expect_ok(await node.post("/api/v1/waitlist", PLACE, alice), 201)

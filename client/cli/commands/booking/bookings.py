@@ -223,7 +223,7 @@ def book(
                 booking = await client.book_local(seat, date, time, space=space_id, **request)
         except Refused as refused:
             spaces.update(await _spaces_if_any(client))
-            if guest is not None:
+            if guest is not None or not own_seat.may_explain(refused):
                 raise
             searched = [space for space in spaces.values() if space_id in (None, space.id)]
             wanted = own_seat.wanted_in(searched, seat, date, time, slots, part)

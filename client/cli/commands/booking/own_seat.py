@@ -50,6 +50,11 @@ def advise(refused: Refused) -> bool:
     return True
 
 
+def may_explain(refused: Refused) -> bool:
+    """Return whether an own seat may explain the refusal. If so, the request had a valid time."""
+    return bool(refused.problem.own_booking_id) or refused.code in FIXED_DESK_REFUSALS
+
+
 def wanted_in(
     spaces: Iterable[Space], seat: str, date: str, time: str | None, slots: int, part: str | None
 ) -> Wanted | None:
@@ -86,7 +91,7 @@ async def explained(
 ) -> Refused:
     """Return `AlreadyBooked` if the person's own bookings or fixed desk explain the refusal, and otherwise the refusal itself."""
     own_id = refused.problem.own_booking_id
-    if wanted is None or context.wants_json() or not (own_id or refused.code in FIXED_DESK_REFUSALS):
+    if wanted is None or context.wants_json() or not may_explain(refused):
         return refused
     # The caller may be allowed to book, but not to read these bookings.
     with suppress(DeskraftError):
