@@ -4,7 +4,7 @@ It applies to the tests on the test clock, which does not reach other processes 
 are marked `real_clock`, and start the real process.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import pytest
 lazy from msgspec import msgpack
@@ -23,6 +23,9 @@ async def parse_inline(
 
 
 @pytest.fixture(autouse=True)
-def inline_parser(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    if runs_on_test_clock(request.node):
-        monkeypatch.setattr(parsing, "parse", parse_inline)
+def inline_parser(request: pytest.FixtureRequest) -> Iterator[None]:
+    # The fixture `monkeypatch` would outlast the other plugins' checks, and with it every test's own patches.
+    with pytest.MonkeyPatch.context() as patch:
+        if runs_on_test_clock(request.node):
+            patch.setattr(parsing, "parse", parse_inline)
+        yield

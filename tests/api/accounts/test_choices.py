@@ -49,7 +49,7 @@ async def test_named_part_of_day_such_as_morning_is_booked_as_single_booking(nod
     await expect_problem(
         await node.post("/book", wish | {"part": "Morning", "date": "2026-11-22"}, alice), 422, "past"
     )
-    for wrong in ({"part": "Night"}, {"part": "day", "time": "10:00"}, {"part": "day", "slots": 1}, {}):
+    for wrong in ({"part": "Night"}, {"part": "day", "time": "10:00"}, {"part": "day", "slots": 2}, {}):
         await expect_problem(await node.post("/book", wish | wrong, alice), 422, "invalid-body")
 
 
