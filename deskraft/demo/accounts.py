@@ -22,7 +22,7 @@ DEADLINE_SECONDS = 5.0
 
 
 class MajorityClient(AsyncClient):
-    """A client that keeps to the given nodes. A discovered node may be hung or cut off, and would delay a command."""
+    """A client that keeps to the given nodes, because a discovered node may be hung or cut off."""
 
     @override
     def _learn_soon(self, server: str) -> None:
@@ -30,7 +30,7 @@ class MajorityClient(AsyncClient):
 
 
 class Account:
-    """A user's session, and the password for a new one if the demo has it. `store` saves a changed session."""
+    """A user's session, and the password if the demo has it. `store` saves a changed session."""
 
     def __init__(
         self,
@@ -112,7 +112,7 @@ class Accounts:
         return account.token
 
     async def admin_token(self, majority: Sequence[str]) -> str:
-        """Return an administrator's access token, from this start's password or else from `deskraft login`."""
+        """Return an administrator's access token, from this start's password or from `deskraft login`."""
         if self._admin.is_usable and await self._admin.renew(majority) == "admin":
             return self._admin.token
         stored = self._stored()

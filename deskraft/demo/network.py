@@ -27,7 +27,7 @@ class RelayProcess:
     def __init__(self) -> None:
         ours, theirs = socket.socketpair()
         with ours, theirs:
-            self.process = subprocess.Popen(RELAY_COMMAND, stdin=theirs, start_new_session=True)  # noqa: S603
+            self.process = subprocess.Popen(RELAY_COMMAND, stdin=theirs.fileno(), start_new_session=True)  # noqa: S603
             ours.settimeout(ANSWER_SECONDS)
             self._channel = ours.makefile("rwb")
 
@@ -145,7 +145,7 @@ def _obstacle_in(config: Config) -> str:
 
 
 def _private_address(port: int) -> Address:
-    """Return the same port of `PRIVATE_HOST` if that works. macOS lacks the address, and gets a spare port."""
+    """Return the same port of `PRIVATE_HOST` if that works. macOS lacks it, and gets a spare port."""
     address = (PRIVATE_HOST, port)
     with suppress(OSError), socket.create_server(address), socket.create_connection(address, 1, (HOST, 0)):
         return address

@@ -78,7 +78,7 @@ async def until(obstacle: Callable[[], Awaitable[str]]) -> None:
 
 
 async def settle(nodes: Nodes) -> View:
-    """Wait until every node has noticed the faults, and any majority follows one leader and is level with it."""
+    """Wait until every node has noticed the faults, and any majority is level with one leader."""
     view = View({}, nodes.network.layout)
     goal = (0, 0)  # A leader's term, and its commit index when it was first seen.
 

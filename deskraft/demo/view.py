@@ -43,7 +43,7 @@ class View:
     def unsettled(self, own: Collection[str], awake: Collection[str], index: int) -> str:
         """Return what has yet to happen after a fault or its end, or "" if nothing has.
 
-        Of the demo's `own` nodes, those `awake` must answer. The majority must have applied the entry `index`.
+        Of the demo's `own` nodes, those `awake` must answer. The majority must have applied `index`.
         """
         member_ids = [member.id for member in self.members]
         for node_id in awake:

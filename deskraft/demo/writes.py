@@ -1,4 +1,4 @@
-"""The writes of `book` and `lag`. Each goes to one node, because the client's failover would hide a refusal."""
+"""The writes of `book` and `lag`. Each goes to one node, because failover would hide a refusal."""
 
 import asyncio
 import time
@@ -50,7 +50,7 @@ def _session(token: str) -> aiohttp.ClientSession:
 
 
 async def cancel_earlier(client: AsyncClient, say: Callable[[str], None]) -> int:
-    """Cancel the coming bookings that `book` has made, also those whose answer was lost. Return their number."""
+    """Cancel the coming bookings that `book` has made, even if its answer was lost, and count them."""
     coming = [booking async for booking in client.bookings(when="upcoming")]
     cancelled = 0
     for booking in coming:
@@ -64,7 +64,7 @@ async def cancel_earlier(client: AsyncClient, say: Callable[[str], None]) -> int
 
 
 async def free_slots(client: AsyncClient, count: int) -> list[Slot]:
-    """Return the first `count` slots from tomorrow on at which the user has no booking, and may take a desk."""
+    """Return the first `count` slots from tomorrow on at which the user has no desk and may take one."""
     spaces = await client.spaces()
     if not spaces:
         raise LaunchError("there is no space to book in; create one on the page, as the administrator")
