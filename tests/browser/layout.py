@@ -36,7 +36,7 @@ ADMINISTRATOR = "dana"
 
 VIEWS = Path(__file__).resolve().parents[2] / "api" / "web" / "screens"
 VIEW_PATH = re.compile(r'^(?:export default \{)?\s*path: "(\w[\w/-]*)"', re.MULTILINE)
-SPACE_TABS = ("seats", "plan", "hours", "days", "rules", "rooms", "general")
+SPACE_TABS = ("seats", "plan", "hours", "days", "rules", "rooms", "questions", "general")
 # The two names of each pair differ only at their ends.
 NAMES = {
     "ru": {
@@ -47,6 +47,8 @@ NAMES = {
         "group": "Департамент информационных технологий {}",
         "subject": "Еженедельная производственная планёрка",
         "address": "Москва, Новослободская улица, 23, строение 4",
+        "question": "Государственный номер автомобиля {}",
+        "option": "Подземная парковка, второй уровень {}",
     },
     "en": {
         "space": "Northumberland Avenue Coworking, wing {}",
@@ -56,6 +58,8 @@ NAMES = {
         "group": "Telecommunications infrastructure team {}",
         "subject": "Weekly interdepartmental planning",
         "address": "23 Northumberland Avenue, Westminster, London",
+        "question": "Vehicle registration and model {}",
+        "option": "Underground car park, lower level {}",
     },
 }
 
@@ -86,6 +90,7 @@ async def furnish(node: Node, language: str) -> dict[str, list[Screen]]:
     await _name_things(office, NAMES[language])
     await _confirm_long_address(office)
     booking_id = await _book(office, NAMES[language]["subject"])
+    await _ask_questions(office, NAMES[language])
     return _screens(office.day(3), office.day(10), booking_id)
 
 
@@ -143,6 +148,22 @@ async def _book(office: PassOffice, subject: str) -> str:
     return path.rpartition("/")[2]
 
 
+async def _ask_questions(office: PassOffice, names: dict[str, str]) -> None:
+    """Give the second space a text, a tick box and a list. The employee's booking there answers only one."""
+    options = [names["option"].format(number) for number in (1, 2)]
+    questions = [
+        {"name": names["question"].format(count), "hint": names["address"], "options": options[:count]}
+        | {"required": count < 2}
+        for count in range(3)
+    ]
+    await expect_ok(
+        await office.node.patch("/api/v1/admin/spaces/berlin", {"questions": questions}, office.admin)
+    )
+    (booking,) = (await office.get("/api/v1/bookings?space_id=berlin"))["items"]
+    answers = {questions[0]["name"]: names["address"]}
+    await office.post(f"/api/v1/bookings/{booking['id']}/note", {"answers": answers}, office.alice)
+
+
 def _screens(date: str, free_date: str, booking_id: str) -> dict[str, list[Screen]]:
     """List the screens. The administrator opens every view that is not listed, so a new view is always checked."""
     day = f"space=hq&date={date}"
@@ -157,6 +178,9 @@ def _screens(date: str, free_date: str, booking_id: str) -> dict[str, list[Scree
         CUSTOMER: [
             Screen("book", shows=".book-day"),
             Screen(f"book?space=berlin&date={date}", shows="[data-state=free]"),
+            Screen(
+                f"book?space=berlin&date={free_date}", (".book-bar button.main",), "dialog [name=answer-0]"
+            ),
             Screen(f"book?space=hq&date={free_date}", (".book-bar button.main",), ".book-mark"),
             Screen("mine", shows="[data-act=cancel]"),
             Screen("history", (".history-list + details summary",), "[name=space]"),
@@ -175,6 +199,7 @@ def _screens(date: str, free_date: str, booking_id: str) -> dict[str, list[Scree
             Screen("mine", (menu,), ".row-menu"),
             Screen("mine", ("[data-act=cancel] + [data-act=menu]", "[data-act=move]"), "dialog input"),
             Screen("mine", ("[data-act=release]",), "dialog"),
+            Screen("mine", ("[data-act=answers]",), "dialog [name=answer-0]"),
             Screen("mine", ("#account",), "#logout"),
             Screen("mine", ("#bell",), "#bell-panel"),
             Screen("mine/passes"),
@@ -187,6 +212,8 @@ def _screens(date: str, free_date: str, booking_id: str) -> dict[str, list[Scree
             Screen("account?part=security"),
         ],
         ADMINISTRATOR: [
+            Screen(f"desk?space=berlin&date={date}", (".view-head .main",), "dialog [name=answer-0]"),
+            Screen("admin/space?id=berlin&tab=questions", shows="textarea"),
             Screen(f"desk?{day}&as=seats", shows=".desk-seats"),
             Screen(f"desk?{day}&as=list", shows="[data-booking]"),
             Screen(f"desk?{day}", (".view-head .main",), "dialog"),

@@ -29,8 +29,9 @@ from tests.browser.assertions import expect
 from tests.browser.booking import bar, date_of, day_after
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock
-from tests.browser.pages import goto_as, log_in
+from tests.browser.pages import goto_as, log_in, row_action
 from tests.browser.people import PASSWORD, Person
+from tests.browser.support.dialogs import dialog, submit_dialog
 
 DEMO = yaml.safe_load(SAMPLE.read_text(encoding="utf-8"))
 CLUSTER = {"spaces": DEMO["bootstrap"]["spaces"], "extra": {"cluster": DEMO["cluster"]}}
@@ -179,6 +180,27 @@ async def test_whole_plan_and_book_button_fit_a_laptop(
     assert drawing["x"] + drawing["width"] <= card["x"]
     assert drawing["width"] > 500, "the desks' names stay readable"
     assert (await page.locator(".book-tools").bounding_box())["height"] < 50, "the tools take one line"
+
+
+async def test_sample_question_is_answered_in_russian_and_stored_in_english(
+    demo: str, open_page: OpenPage
+) -> None:
+    page = await open_page("about:blank", language="ru")
+    await goto_as(page, f"{demo}/#/rooms?space=hq&date={date_of(day_after(9))}", SAMPLE_LOGIN, PASSWORD)
+    await page.locator("[data-room] button.main").first.click()
+    await dialog(page).get_by_label("Угощение").select_option(label="Чай и кофе")
+    async with page.expect_response(lambda response: response.url.endswith("/api/v1/bookings")) as sent:
+        await submit_dialog(page)
+    booking = await (await sent.value).json()
+    assert booking["answers"] == {"Catering": "Tea and coffee"}
+
+    await page.evaluate("(id) => { location.hash = `#/booking?id=${id}`; }", booking["id"])
+    row = page.locator(f"[data-booking='{booking['id']}'].item")
+    await expect(row).to_contain_text("Угощение: Чай и кофе")
+    await row_action(row, "answers")
+    await dialog(page).get_by_label("Угощение").select_option(label="Сэндвичи")
+    await submit_dialog(page)
+    await expect(row).to_contain_text("Угощение: Сэндвичи")
 
 
 async def test_dark_plan_has_a_legend_and_no_white_sheet(demo: str, open_page: OpenPage) -> None:

@@ -74,6 +74,8 @@ function reasonOf({ detail }) {
 
 /** Say which values of the request's body `sent` were refused, and why. */
 export function invalidText({ body, sent }) {
+  // The page checks answers itself, so their questions must have changed since it read them.
+  if (body.errors.some((error) => stepsOf(error)[0] === "answers")) return translate("answers.changed");
   const sentenceOf = (error) =>
     translate("invalid.sentence", {
       subject: subjectOf(error, sent) || translate("invalid.unnamed"),

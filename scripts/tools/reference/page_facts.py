@@ -8,6 +8,7 @@ from deskraft.api.auth import contacts, login_names, password_strength
 from deskraft.api.booking.reports import booking_report
 from deskraft.api.core.routing.endpoint import MAX_LIMIT
 from deskraft.api.core.routing.user_filters import MAX_SEARCH_CHARACTERS
+from deskraft.api.core.spreadsheet import ANSWER_HEADING
 from deskraft.api.core.views.people import FOLDED_LETTERS
 from deskraft.api.delivery.events.routes import MAX_FILTER_WORDS
 from deskraft.api.imports import schemas
@@ -24,6 +25,7 @@ from deskraft.statemachine.booking.bookings.usage import UNDO_MS
 from deskraft.statemachine.booking.checkin.rules import EARLY_MS
 from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.booking.policy_refusals import POLICY_REFUSALS, caused_by
+from deskraft.statemachine.booking.questions import AskedFor
 from deskraft.statemachine.spaces.spaces.model import Attribute
 from deskraft.statemachine.spaces.spaces.seat_fields import FieldKind
 from deskraft.wire import expiries, failures
@@ -72,6 +74,7 @@ _FOR_MEMBERS: Facts = {
 }
 # These have their own module, which only the administration's bundle includes.
 _FOR_ADMINISTRATORS: Facts = {
+    "ASKED_FOR": get_args(AskedFor),
     "BOOKING_REPORT_CUTS": booking_report.BY,
     "DATE_FIELDS": DATE_FIELDS,
     "DATE_ORDERS": ORDERS,
@@ -93,6 +96,9 @@ _FOR_ADMINISTRATORS: Facts = {
     "MAX_PICTURE_SIDE": limits.MAX_LARGE_PICTURE_PIXELS,
     "MAX_PLAN_SIZE": limits.MAX_PLAN_SIZE,
     "MAX_PROOF_BITS": limits.MAX_PROOF_BITS,
+    "MAX_QUESTION_CHARS": limits.MAX_QUESTION_CHARS,
+    "MAX_QUESTION_OPTIONS": limits.MAX_QUESTION_OPTIONS,
+    "MAX_QUESTIONS": limits.MAX_QUESTIONS,
     "MAX_SEATS": limits.MAX_SEATS_PER_SPACE,
     "PICTURE_PART_BYTES": limits.MAX_PICTURE_BYTES,
     "REGISTRATION_MODES": get_args(Registration),
@@ -116,6 +122,10 @@ def modules() -> dict[str, str]:
     files["api/web/lib/folded_letters.js"] = {
         "FOLDED_LETTERS": FOLDED_LETTERS
     }  # A first visit does not need it.
+    files["api/web/screens/answers/facts.js"] = {
+        "ANSWER_HEADING": ANSWER_HEADING,
+        "MAX_ANSWER_CHARS": limits.MAX_ANSWER_CHARS,
+    }
     return {
         path: NOTICE + "".join(_declaration(name, value) for name, value in facts.items())
         for path, facts in files.items()

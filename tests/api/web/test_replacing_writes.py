@@ -37,6 +37,7 @@ PROTECTED = {
     "admin/setup/rules.js": (1, ONLY_EDITS),
     "admin/sso.js": (2, FRESH_COPY),
     "admin/webhooks.js": (1, ONLY_EDITS),
+    "answers/edit.js": (2, ONLY_EDITS),
     "book/company.js": (1, FRESH_COPY),
     "book/preferences.js": (1, FRESH_COPY),
     "desk/actions.js": (1, ONLY_EDITS),

@@ -1,5 +1,6 @@
 // Generated from the server's declarations by scripts/make_reference.py. Do not edit.
 
+export const ASKED_FOR = ["desks", "rooms", "desks-and-rooms"];
 export const BOOKING_REPORT_CUTS = ["day", "seat", "zone", "group", "space", "lead"];
 export const DATE_FIELDS = [
   "starts",
@@ -58,6 +59,9 @@ export const MAX_PICTURE_BYTES = 4194304;
 export const MAX_PICTURE_SIDE = 8192;
 export const MAX_PLAN_SIZE = 100000000;
 export const MAX_PROOF_BITS = 22;
+export const MAX_QUESTION_CHARS = 40;
+export const MAX_QUESTION_OPTIONS = 50;
+export const MAX_QUESTIONS = 8;
 export const MAX_SEATS = 1000;
 export const PICTURE_PART_BYTES = 196608;
 export const REGISTRATION_MODES = ["open", "invitation", "domain", "closed"];

@@ -11,6 +11,7 @@ import { frame, href, nestLinks, readSpace, save, section } from "./common.js";
 import days from "./days.js";
 import hours from "./hours.js";
 import plan from "./plan.js";
+import questions from "./questions.js";
 import rooms from "./rooms.js";
 import rules from "./rules.js";
 import seats from "./seats.js";
@@ -93,7 +94,7 @@ function general(body, held, redraw) {
   );
 }
 
-const TABS = { seats, plan, hours, days, rules, rooms, general };
+const TABS = { seats, plan, hours, days, rules, rooms, questions, general };
 
 export default {
   path: "admin/space",

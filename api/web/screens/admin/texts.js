@@ -74,3 +74,9 @@ export const spaceChoices = (items, askedFor = "") =>
       .filter(({ space, retired }) => !retired || space.id === askedFor)
       .map(({ space, retired }) => [space.id, retired ? `${space.name} (${t("retired")})` : space.name]),
   );
+
+/** Describe a question in one line, for the list of another administrator's changes. */
+export const questionText = ({ hint, options, required, asked_for: askedFor }) =>
+  [t(`questions.for.${askedFor}`), required && t("questions.required"), options.join(", "), hint]
+    .filter(Boolean)
+    .join(" · ");

@@ -9,6 +9,7 @@ import { nameOf } from "../../lib/session.js";
 import { chosenSpaceId, setUsualSpace } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
+import { AnswerLine } from "../answers/line.js";
 import { balanceLine } from "../passes/balance.js";
 import { Week } from "../week/index.js";
 import { actingLine, checkActing } from "./acting_line.js";
@@ -23,6 +24,7 @@ const WIDE = matchMedia("(min-width: 64rem)"); // Room for the week beside the d
 export class Member {
   /** @type {Company | null} */
   company = null;
+  answers = new AnswerLine();
 
   /** Read the member's week, which also names the usual space, desk and hours. */
   static async load() {
@@ -122,11 +124,23 @@ export class Member {
     this.showWeekBeside(state, node, head);
     const balance = this.balance(state, state.date);
     node.prepend(...balance.nodes);
+    this.followAnswers(state);
     state.onChange(() => balance.setDate(state.date));
     this.showCompany(state, feed, stage, bar);
     feed.onLoad(() => busy(null, () => followTicket(state, this)));
     const announce = ({ data }) => toast(translate("book.promoted", { what: whatOf(state, data) }));
     this.stops.push(followOwn(["deskraft.waitlist.promoted"], announce));
+  }
+
+  /** Begin new answers after a booking, and prefill the week and the day from what the other has booked. */
+  followAnswers(state) {
+    this.week.onBooked = () => this.answers.refresh();
+    state.onChange(({ cause }) => {
+      const showsResult = ["done", "series"].includes(state.offer.mode);
+      if (cause !== "tap" || !showsResult || !state.isBooked) return;
+      this.answers.reset();
+      this.week.answers.refresh();
+    });
   }
 
   /** Put the week beside the day. A narrow screen hides it, and gets a link back to it. */

@@ -67,6 +67,7 @@ export function deskView(offer, context) {
   return {
     nodes: [
       title(what, featuresOf(space, day.rows[cells.row].seat), `${whenOf(space, place)} · ${space.name}`),
+      !isRefused && member?.answers.show(place, state.whom),
       again?.panel,
       stage.jump,
       hasTeam && extras,
@@ -180,6 +181,7 @@ function waitButtons({ actions, member, stage, state }, waits) {
   return el(
     "div",
     { class: "book-options" },
+    member?.answers.show(time, state.whom),
     member?.preferences?.forWhom(state),
     Boolean(pickedId) &&
       !covering.some((entry) => entry.seat_id === pickedId) &&

@@ -7,6 +7,7 @@ import { api, bookingPath } from "../../lib/requests.js";
 import { bookedSeat, isLive, logIndexOf, spaceOf } from "../../lib/spaces.js";
 import { foreignZone, hoursName, timeName } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
+import { answerTexts } from "../answers/questions.js";
 import { mayCancel, mayMoveBack, termsOf } from "../mine/terms.js";
 import { featuresOf, whatOf } from "./labels.js";
 import { actionsOf, cancel, moveBack } from "./own_booking.js";
@@ -23,11 +24,13 @@ export function ticketView({ booking, moved, isWaitKept, isHere }, context) {
   const heading = headingOf(booking, moved);
   const [features, ...details] = [seat && featuresOf(space, seat), seat?.floor].filter(Boolean);
   const when = whenOf(space, booking);
+  const answers = answerTexts(booking);
   const nodes = [
     el("header", {}, heading, actionsOf(context, booking, "⋯")),
     fact("calendar", when, [zone, member.forOther(booking), ...termsOf(booking)]),
     fact("map", space.name, [space.address, space.contact]),
     features && fact("seat", features, details),
+    answers.length > 0 && fact("list", translate("answers.title"), answers),
     next && el("p", { class: booking.check_in_by ? "warn" : "quiet" }, withTimes(next)),
     planOf(state.day, booking),
     el(

@@ -2,7 +2,7 @@
 
 import { load, ValidationError } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
-import { field } from "../../lib/forms.js";
+import { field, whenChanged } from "../../lib/forms.js";
 import { translate } from "../../lib/i18n.js";
 import { clock } from "../../lib/time.js";
 import { readSlots } from "../book/availability.js";
@@ -48,6 +48,8 @@ export async function placeFields(space, date, before, extraSeats = []) {
   await load(body, showDay);
   return {
     fields: [body, field(translate("book.seat"), seat)],
+    /** Call `listener` with the chosen seat, now and whenever it changes. */
+    onSeat: (listener) => whenChanged([seat], () => listener({ space_id: space.id, seat_id: seat.value })),
     read() {
       if (!hours) throw new ValidationError(translate("time.otherDay"));
       return {

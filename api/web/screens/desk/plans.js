@@ -15,6 +15,8 @@ import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
+import { AnswerFields } from "../answers/fields.js";
+import { answersOf } from "../answers/questions.js";
 import { otherSeatNote } from "../mine/labels.js";
 import { extendSeries, sendSeries } from "../mine/series.js";
 import { giveUpSeats } from "../mine/waits.js";
@@ -141,9 +143,18 @@ const leave = (entry) => api.post(waitlistPath(entry.id, "leave"), {});
 
 const dateField = (value) => dateInput({ name: "date", required: true, value });
 
+/** Build the questions for the seat that is chosen in `place`. They begin with the answers of the entry `before`. */
+function answerFields(plans, place, before = undefined) {
+  const answers = new AnswerFields();
+  answers.draft.entered = answersOf(before);
+  place.onSeat((seat) => answers.show(seat, before ? "" : plans.person.id));
+  return answers;
+}
+
 async function newSeries(plans) {
   const date = dateField(plans.date);
   const place = await stillWanted(placeFields(plans.space, date));
+  const answers = answerFields(plans, place);
   const repeat = choice(
     Object.entries(RULES).map(([name, rule]) => [rule, words(name)]),
     RULES.weekly,
@@ -163,6 +174,7 @@ async function newSeries(plans) {
       ...place.fields,
       field(translate("book.repeat"), repeat),
       field(words("count"), count),
+      answers.node,
     ],
     send: translate("book.confirm"),
     work: () =>
@@ -170,6 +182,7 @@ async function newSeries(plans) {
         "/api/v1/series",
         {
           ...place.read(),
+          ...answers.read(),
           space_id: plans.space.id,
           user_id: plans.person.id,
           date: date.value,
@@ -188,12 +201,14 @@ async function newSeries(plans) {
 async function join(plans, before) {
   const date = dateField(before ? dateOf(before.starts_at) : plans.date);
   const place = await stillWanted(placeFields(plans.space, date, before, [["", translate("book.any-seat")]]));
+  const answers = answerFields(plans, place, before);
   const entry = await form({
     title: words(before ? "change" : "join"),
     content: [
       before && el("p", { text: words("losesPlace") }),
       field(translate("book.date"), date),
       ...place.fields,
+      answers.node,
     ],
     send: before ? translate("admin.save") : words("join"),
     work: () => {
@@ -203,6 +218,7 @@ async function join(plans, before) {
       return api.post("/api/v1/waitlist", {
         ...wanted,
         ...having,
+        ...answers.read(),
         space_id: plans.space.id,
         user_id: plans.person.id,
         date: date.value,

@@ -6,6 +6,7 @@ import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { endName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
+import { AnswerLine } from "../answers/line.js";
 import { ownDesksOf } from "../book/offer.js";
 import { wish } from "../book/requests.js";
 import { obstacleText, ownDeskText } from "../book/sentences.js";
@@ -28,6 +29,7 @@ export class SeatOffer {
   /** @type {any} */
   coming = null;
   isTimeChosen = false;
+  answers = new AnswerLine();
   warning = el("p", { class: "warn", role: "status" });
 
   /** `reload` is called after a request to book. */
@@ -46,7 +48,7 @@ export class SeatOffer {
       },
     });
     this.summary = summaryLines(this.cost);
-    this.node = stack(this.time.node, this.summary.node, this.warning, this.button);
+    this.node = stack(this.time.node, this.summary.node, this.answers.node, this.warning, this.button);
   }
 
   get row() {
@@ -95,6 +97,7 @@ export class SeatOffer {
     });
     const obstacle = obstacleText(day, { row, ...hours });
     this.summary.show(place, obstacle);
+    this.answers.show(place);
     const ownDesks = obstacle || this.seat.capacity ? [] : ownDesksOf(this);
     this.warning.textContent = ownDesks.map((own) => ownDeskText(day, own, true)).join(" ");
     this.warning.hidden = !ownDesks.length;
@@ -112,10 +115,12 @@ export class SeatOffer {
 
   async book() {
     const { place } = this;
+    const answers = await this.answers.ask(place, "", placeName(place), this.button.textContent);
     if (!(await confirmIfFinal(place))) return;
     this.isTimeChosen = !place.here; // A second tap must not book the next free hour.
-    const body = { ...wish(place), here: place.here };
+    const body = { ...wish(place), here: place.here, ...answers };
     const booking = await sendBooking("/api/v1/bookings", body, place).finally(this.reload);
+    this.answers.reset();
     if (booking.status === "requested") toast(translate("book.asked", { what: placeName(booking) }));
     else if (place.here)
       toast(translate("door.done", { seat: this.seat.label, until: endName(booking.ends_at) }));

@@ -30,13 +30,14 @@ export async function saveCsv(query) {
   saveTable(COLUMNS, items, "deskraft-history.csv");
 }
 
-/** Download items as a CSV file. `columns` maps each column's name to a function that returns the cell's value. */
-export function saveTable(columns, items, name) {
-  const rows = items.map((each) => Object.values(columns).map((of) => of(each)));
-  saveFile(
-    csvOf([Object.keys(columns).map((key) => translate(`history.column.${key}`)), ...rows]),
-    "text/csv",
-    name,
-  );
+/**
+ * Download items as a CSV file. `columns` maps each column's name to a function that returns the cell's value.
+ * `appended` are further columns, as [heading, function].
+ */
+export function saveTable(columns, items, name, appended = /** @type {any[][]} */ ([])) {
+  const named = Object.entries(columns).map(([key, cellOf]) => [translate(`history.column.${key}`), cellOf]);
+  const all = [...named, ...appended];
+  const rows = items.map((item) => all.map(([, cellOf]) => cellOf(item)));
+  saveFile(csvOf([all.map(([heading]) => heading), ...rows]), "text/csv", name);
   toast(translate("history.csvSaved", { count: items.length }));
 }

@@ -9,6 +9,8 @@ import { rowActions } from "../../lib/row_actions.js";
 import { user } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
+import { editAnswers } from "../answers/edit.js";
+import { missingText, takesAnswers } from "../answers/questions.js";
 import { editMeeting, roomOf } from "../rooms/attendees.js";
 import { act, cancelBooking, checkIn, comingDates, decline, seriesOf, takeAnother } from "./actions.js";
 import { isCheckInOpen, loadMine } from "./data.js";
@@ -47,9 +49,10 @@ export function bookingActions(booking, { changed, data, label }) {
 
 /** Return the actions that may be the booking's button. */
 function mostDueFirst(booking) {
-  if (clusterNow() < Date.parse(booking.starts_at)) return ["anotherSeat", "checkIn", "decline", "cancel"];
+  const urgent = ["anotherSeat", "checkIn", missingText(booking) && "answers"];
+  if (clusterNow() < Date.parse(booking.starts_at)) return [...urgent, "decline", "cancel"];
   const isLastHour = Date.parse(booking.ends_at) - clusterNow() <= HOUR_MS;
-  return ["anotherSeat", "checkIn", isLastHour && "extend", "leaveEarly"];
+  return [...urgent, isLastHour && "extend", "leaveEarly"];
 }
 
 /** Return the actions that the booking allows now, as a map from name to function, in the order of the menu. */
@@ -74,6 +77,7 @@ function offeredActions(view, booking) {
     const id = view.data.series.get(booking.id)?.record.id;
     return act(view, () => editMeeting(booking, series ?? (id && { id, earlier: 0, later: 0 })));
   };
+  const answer = (series) => act(view, () => editAnswers(booking, placeName(booking), series));
   const move = (series) => openMove(booking, view.reload, series);
   const addDates = () => act(view, () => extendSeries(view.data.series.get(booking.id).record, coming));
   const cancel = () => cancelBooking(view, booking);
@@ -90,6 +94,7 @@ function offeredActions(view, booking) {
   if (isRunning && hasSpace && !endsAtClosing(booking)) offered.set("extend", () => extend(view, booking));
   if (mayLeave) offered.set("leaveEarly", () => leaveEarly(view, booking));
   if (coming.length) offered.set("extendSeries", addDates);
+  if (takesAnswers(booking)) offered.set("answers", withSeries(answer));
   if (isOwner) offered.set("note", writeNote);
   offered.set("calendar", () => saveCalendar(booking));
   if (!isOwner) offered.set("decline", withSeries(refuse));

@@ -10,6 +10,7 @@ import { isStaff, nameOf, user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
+import { AnswerFields } from "../answers/fields.js";
 import { represented } from "../book/acting_line.js";
 import { obstacleText } from "../book/sentences.js";
 import { summaryLines } from "../book/summary.js";
@@ -56,6 +57,8 @@ export async function bookRoom(day, row, first, last) {
   const picked = day.place(row, first, last);
   let place = picked;
   const title = titleField();
+  const answers = new AnswerFields();
+  answers.show(picked);
   const people = attendeeField(seat.capacity, [], () => owner?.id() ?? user().id);
   const cost = costLine(day.space.id, { onUnaffordable: () => allowSending(title.node, false) });
   const summary = summaryLines(cost);
@@ -93,6 +96,7 @@ export async function bookRoom(day, row, first, last) {
       owner?.node,
       title.node,
       people.node,
+      answers.node,
       field(translate("book.repeat"), repeat),
       timesField,
       others.node,
@@ -103,6 +107,7 @@ export async function bookRoom(day, row, first, last) {
       const user_id = await owner?.read();
       const { space_id, seat_id, starts_at, slots, here } = place;
       const body = { space_id, seat_id, starts_at, slots, user_id, subject: title.read(), ...people.read() };
+      Object.assign(body, answers.read());
       if (!(await confirmIfFinal({ ...place, user_id: user_id ?? user().id }))) return null;
       if (!repeat.value)
         return await sendBooking("/api/v1/bookings", { ...body, here }, place).catch(offerOthers);

@@ -9,6 +9,7 @@ import { translate } from "../../lib/i18n.js";
 import { api, filled } from "../../lib/requests.js";
 import { clock, dayName, hoursName, localText } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
+import { AnswerLine } from "../answers/line.js";
 import { lengthOf } from "../book/day.js";
 import { featuresOf } from "../book/labels.js";
 import { wish } from "../book/requests.js";
@@ -224,8 +225,9 @@ async function findRooms(query) {
 }
 
 async function waitFor(place) {
-  const entry = await api.post("/api/v1/waitlist", wish(place, actingFor()));
   const what = summaryOf(place);
+  const answers = await new AnswerLine().ask(place, actingFor(), what, translate("week.wait"));
+  const entry = await api.post("/api/v1/waitlist", { ...wish(place, actingFor()), ...answers });
   if (entry.status === "promoted") toast(translate("book.promoted", { what }));
   else toastJoined(entry, translate("book.in-line", { what, ahead: entry.position - 1 }));
 }

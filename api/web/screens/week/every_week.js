@@ -39,8 +39,9 @@ export function everyWeek(week) {
   const warnings = warningsOf(desks);
   const lines = [...plans.map(planText), translate("week.until", { day: dayName(until) }), ...warnings];
   const click = async () => {
+    const answers = await week.answers.ask(desks[0], week.whom, lines.join("; "));
     if (warnings.length && !(await confirmRepeat(lines))) return;
-    await week.change(() => bookPlans(week, plans, until));
+    await week.change(() => bookPlans(week, plans, until, answers));
   };
   const content = [
     el("span", { text: translate("week.everyWeek") }),
@@ -130,9 +131,9 @@ const confirmRepeat = (lines) =>
   });
 
 /** Book each plan, and report them together. A plan that is refused is named, and does not stop the others. */
-async function bookPlans(week, plans, until) {
+async function bookPlans(week, plans, until, answers) {
   const book = (plan) =>
-    bookPlan(week, plan, until).catch((problem) => {
+    bookPlan(week, plan, until, answers).catch((problem) => {
       if (!(problem instanceof Dismissed))
         toast(`${planText(plan)}: ${errorMessage(problem)}`, { kind: "bad" });
     });
@@ -144,7 +145,7 @@ async function bookPlans(week, plans, until) {
   toast(text, { kind, undo });
 }
 
-function bookPlan(week, { model, dates }, until) {
+function bookPlan(week, { model, dates }, until, answers) {
   const body = {
     space_id: model.space_id,
     seat_id: model.seat_id,
@@ -154,6 +155,7 @@ function bookPlan(week, { model, dates }, until) {
     slots: slotsOf(model),
     rrule: weeklyRule(dates.map(weekdayCode), until),
     mode: "free",
+    ...answers,
   };
   const days = (Date.parse(dates[0]) - Date.parse(dateOf(model.starts_at))) / DAY_MS;
   const shifted = (time) => daysAfter(dateOf(time), days) + time.slice(time.indexOf("T"));

@@ -25,6 +25,7 @@ import {
   today,
 } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
+import { AnswerLine } from "../answers/line.js";
 import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
 import { sendCancel, toastJoined } from "../mine/actions.js";
@@ -60,6 +61,9 @@ export class Week {
   openDay = null;
   /** @type {boolean | null} Whether the days are shown. The first read decides, so that a booking does not change the screen. */
   isWanted = null;
+  /** The answers stay for all the days that are booked during this visit. */
+  answers = new AnswerLine();
+  onBooked = () => {};
 
   /** `spaceId` is "" for the space where the member books most often. `whom` is the id of a represented user, or "". */
   constructor(spaceId, whom) {
@@ -75,7 +79,7 @@ export class Week {
     this.month = el("span", { class: "quiet" });
     const title = el("h2", { id: "week-title", text: translate("week.title") });
     const head = el("div", { class: "week-head" }, title, this.month);
-    const parts = [this.today, this.ask, head, this.choices, this.body, this.status];
+    const parts = [this.today, this.ask, head, this.choices, this.answers.node, this.body, this.status];
     this.node = el("section", { class: "week brief", "aria-labelledby": title.id }, parts);
     this.live = new LiveData(this.body, {
       key: () => this.whom,
@@ -217,6 +221,7 @@ export class Week {
     refill(this.today, this.inputs, todayCards(this));
     this.drawQuestion();
     if (!this.isWanted) return;
+    this.answers.show({ space_id: this.spaceId }, this.whom);
     this.drawDays();
     this.drawFoot();
     if (this.list.parentNode !== this.body) fill(this.body, this.list, this.foot);
@@ -288,15 +293,15 @@ export class Week {
 
   async book({ time, offer }) {
     const place = { ...time, space_id: this.spaceId, seat_id: offer.seat_id };
-    if (!mayCancel(offer)) {
-      const what = [placeName(place), spaceName(this.spaceId), costText(offer)].filter(Boolean).join(" · ");
-      if (!(await confirmFinal(what, { isRequest: offer.needs_approval }))) return;
-    }
+    const what = [placeName(place), spaceName(this.spaceId), costText(offer)].filter(Boolean).join(" · ");
+    const answers = await this.answers.ask(place, this.whom, what);
+    if (!mayCancel(offer) && !(await confirmFinal(what, { isRequest: offer.needs_approval }))) return;
     await this.change(async () => {
-      const body = wish(place, this.whom);
+      const body = { ...wish(place, this.whom), ...answers };
       try {
         const booking = await sendBooking("/api/v1/bookings", body, place);
         this.fresh.add(booking.id);
+        this.onBooked();
         this.status.textContent = placedText(booking, "book.done");
       } catch (problem) {
         if (problem.code !== "seat-taken") throw problem;
@@ -314,8 +319,10 @@ export class Week {
   }
 
   /** Join the waitlist for any desk on a day when the office is full. */
-  wait({ time }) {
-    const body = wish({ ...time, space_id: this.spaceId }, this.whom);
+  async wait({ time }) {
+    const place = { ...time, space_id: this.spaceId };
+    const answers = await this.answers.ask(place, this.whom, placeName(place), translate("week.wait"));
+    const body = { ...wish(place, this.whom), ...answers };
     return this.change(async () => {
       const entry = await api.post("/api/v1/waitlist", body);
       if (entry.second_seat) toastJoined(entry, translate("book.waits-for", { what: placeName(entry) }));
