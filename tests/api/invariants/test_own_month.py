@@ -12,6 +12,7 @@ from tests.api.invariants.features.own_month import OwnMonthDays, OwnMonthPlans
 from tests.api.invariants.machine import ViolationError
 from tests.api.invariants.runs import search_room_hours
 
+MAX_SEARCHES = 6
 SITUATIONS = {
     "renewal paid for an advance",
     "refund reduced what is not covered",
@@ -22,8 +23,14 @@ SITUATIONS = {
 
 
 @pytest.mark.system
+@pytest.mark.timeout(600)
 def test_own_month_balances_equal_those_of_reference_model():
-    reached = search_room_hours(FIXED_SEED, 24, OwnMonthPlans)
+    """The search goes on until it has met every situation, because each Hypothesis release draws other steps."""
+    reached = Counter()
+    for seed in range(FIXED_SEED, FIXED_SEED + MAX_SEARCHES):
+        reached += search_room_hours(seed, 24, OwnMonthPlans)
+        if set(reached) >= SITUATIONS:
+            break
     assert SITUATIONS - set(+reached) == set()
 
 
