@@ -151,16 +151,18 @@ class Load:
         answered = [(writer, *answer) for writer in self.writers for answer in writer.answers]
         for writer, path, key, body, response in rng.sample(answered, min(REPLAYED_KEYS, len(answered))):
             again = await writer.raw.post(rng.choice(nodes), path, body, key=key)
-            assert (again.status, again.body, again.index) == (
-                response.status,
-                response.body,
-                response.index,
-            ), key
+            assert _stored_part(again) == _stored_part(response), key
         for writer in self.writers:
             for booking_id in rng.sample(sorted(writer.bookings), min(5, len(writer.bookings))):
                 for node in nodes:
                     one = await writer.raw.get(node, f"/api/v1/bookings/{booking_id}?consistency=stale")
                     assert (one.status, one.body["status"]) == (200, writer.bookings[booking_id])
+
+
+def _stored_part(response: RawResponse) -> tuple[int, dict[str, Any], int]:
+    """Return what a repeated key must get again. A refusal's `own_booking_id` shows its present value."""
+    body = {name: value for name, value in response.body.items() if name != "own_booking_id"}
+    return response.status, body, response.index
 
 
 @asynccontextmanager
