@@ -76,7 +76,7 @@ class InLogs:
 
     broken: type[State]
     check: Callable[[list[Batch], Callable[[], State]], list[str]]
-    budget: int = 400  # The maximum number of random logs to try.
+    budget: int = 2_000  # The maximum number of random logs to try.
 
     def complaints(self, batches: list[Batch], *, guarded: bool) -> list[str]:
         """Return the checker's violations for one log. Each call uses a fresh subclass, so that class-level counters are not shared."""
