@@ -94,6 +94,8 @@ async def test_erased_user_leaves_no_trace_in_any_file(trio: Trio) -> None:
         await wait_until(partial(forgotten_in, folder), f"{node_id} has forgotten somebody")
         assert not traces(folder)
     assert traces(trio.folder / "n3")
+    overdue_ms = trio.members["n1"].state.accounts.erased_at_ms[-1] + erasure.FORGOTTEN_WITHIN_MS
+    await wait_until(lambda: trio.members["n1"].now_ms() > overdue_ms, "the erasure is overdue on n3")
     await trio.start("n3")
     await wait_until(lambda: trio.members["n3"].not_ready_because() is None, "n3 is ready")
     assert not traces(trio.folder / "n3")
