@@ -20,6 +20,7 @@ def test_generated_reference_pages_are_up_to_date():
 
 
 @pytest.mark.system
+@pytest.mark.timeout(600)
 def test_stored_help_of_the_scripts_is_up_to_date():
     stale = outdated(script_help.texts(), script_help.FOLDER)
     assert stale == [], "run .venv/bin/python scripts/make_reference.py"

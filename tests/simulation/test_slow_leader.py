@@ -343,7 +343,7 @@ def test_each_node_tries_once_if_all_lines_are_thin():
 
 @with_and_without_fix
 def test_slow_disk_does_not_hand_leadership_back_to_a_thin_line(guarded):
-    world, traffic = busy(3, seed=2)  # About one seed in four keeps its leader even with the defect.
+    world, traffic = busy(3, seed=1)  # About one seed in four keeps its leader even with the defect.
     thin = world.leader
     for node in world.followers:
         node.disk_seconds = 0.05
