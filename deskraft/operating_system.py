@@ -41,7 +41,7 @@ HOST_CA_FILES = (
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  # Red Hat and Fedora
     "/etc/ssl/ca-bundle.pem",  # SUSE
 )
-# Where hosts keep their authorities in files named by hash, relative to the folder of their `HOST_CA_FILES` entry.
+# Where hosts keep their authorities under hashed names, relative to their `HOST_CA_FILES` entry's folder.
 _HASHED_CA_FOLDERS = (
     ".",  # Debian, Ubuntu, Alpine and Arch
     "directory-hash",  # Red Hat and Fedora

@@ -206,7 +206,7 @@ async def proof_of(
 def _passed[T](check: Callable[[], T], detail: str = "") -> T:
     """Run a check of the `webauthn` library. Raises `ApiError("wrong-factor")` if it fails.
 
-    The caller resolves the lazy import beforehand, so that a broken installation is not blamed on the passkey.
+    The caller resolves the lazy import first, so that a broken installation is not blamed on the passkey.
     """
     try:
         return check()

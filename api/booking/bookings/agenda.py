@@ -61,7 +61,7 @@ async def agenda(context: RequestContext, _: None) -> web.Response:
 def _page(
     state: State, owner_id: str, after: Position, is_listed: Callable[[Booking], bool], limit: int
 ) -> tuple[list[Booking], Position | None]:
-    """Return the first listed bookings after a position, and the next page's position if there may be more."""
+    """Return the listed bookings after a position, and the next page's position if there may be more."""
     page: list[Booking] = []
     scanned = 0
     live = state.bookings.starting_in(owner_id, after[0], MAX_CELL)

@@ -34,7 +34,7 @@ class Wanted(NamedTuple):
 
 
 class AlreadyBooked(Refused):
-    """A refusal that the person's own bookings or fixed desk explain. `lines` name them, and the next step."""
+    """A refusal that the person's own bookings or fixed desk explain. `lines` add the next step."""
 
     def __init__(self, title: str, lines: list[str], alternatives: Iterable[Alternative] = ()) -> None:
         super().__init__(Problem(type="seat-taken", title=title, alternatives=list(alternatives)))
