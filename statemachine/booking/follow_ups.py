@@ -1,4 +1,4 @@
-"""Starts what follows a new, moved or restored booking: its approval, check-in, reminder and notifications."""
+"""Starts what follows a new, moved or restored booking: approval, check-in, reminder and notifications."""
 
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings.model import Booking

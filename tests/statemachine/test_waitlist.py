@@ -21,6 +21,7 @@ from deskraft.statemachine.booking.waitlist.model import (
     WaitingEnded,
     WaitlistEntry,
 )
+from deskraft.statemachine.booking.waitlist.standing import position_of
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -258,13 +259,13 @@ def test_waitlisted_users_get_seats_in_queue_order() -> None:
     join_waitlist(world, "w1", user="ann")
     join_waitlist(world, "w2", seat="", user="bob")
     join_waitlist(world, "w3", user="bob")
-    places = [waitlist.position_of(world.state, world.state.waitlist.by_id[name]) for name in ("w1", "w3")]
+    places = [position_of(world.state, world.state.waitlist.by_id[name]) for name in ("w1", "w3")]
     assert places == [1, 2]
     world.cancel("b1", user="root")
     assert waitlist_status(world) == "promoted"
     # "w2" accepts any seat, so it got a free seat as soon as it joined.
     assert world.state.waitlist.by_id["w2"].status == "promoted"
-    assert waitlist.position_of(world.state, world.state.waitlist.by_id["w3"]) == 1
+    assert position_of(world.state, world.state.waitlist.by_id["w3"]) == 1
     world.cancel("b-w1", user="ann")
     assert world.state.waitlist.by_id["w3"].status == "waiting", "Bob has a desk from the waitlist"
     world.cancel("b-w2", user="bob")
@@ -582,7 +583,7 @@ def test_booking_seat_that_lacks_requested_attribute_keeps_users_waitlist_entry(
     )
     assert waitlist_entry(join_waitlist(world, "w3", "A4", user="bob")).status == "waiting"
     line = world.state.waitlist.by_id
-    assert waitlist.position_of(world.state, line["w3"]) == 1, "who needs a monitor is not before him"
+    assert position_of(world.state, line["w3"]) == 1, "who needs a monitor is not before him"
 
 
 def test_invalid_attribute_requests_are_refused() -> None:

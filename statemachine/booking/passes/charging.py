@@ -1,8 +1,9 @@
 """Charges passes for bookings.
 
-`decision.py` first checks affordability with a `Payer`. A booking is then settled, in the same log entry, whenever it is
-created (`placement.confirm`), changed (`relocation.relocate`), approved or ended (`cancellation.end_booking`). `bills.py` computes
-what the booking owes, and `settlement.py` transfers the passes.
+`decision.py` first checks affordability with a `Payer`. A booking is then settled, in the same log entry,
+whenever it is created (`placement.confirm`), changed (`relocation.relocate`), approved or ended
+(`cancellation.end_booking`). `bills.py` computes what the booking owes, and `settlement.py` transfers the
+passes.
 
 A request is charged when it is made. A pending change is charged for both its approved and its requested dates, or for the
 longer time in hours, so that neither approving nor declining it needs another pass.

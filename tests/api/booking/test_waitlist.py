@@ -116,3 +116,24 @@ async def test_wait_is_outdated_while_its_seat_or_space_is_retired(node, seat_id
         assert response.ok, await response.text()
         shown = await (await node.get(f"/api/v1/waitlist/{entry['id']}", alice)).json()
         assert (shown["status"], shown["position"]) == expected
+
+
+async def test_outdated_wait_is_ahead_of_nobody(node):
+    admin, alice, bob, carol = (
+        await node.admin(),
+        *[await node.user(name) for name in ("alice", "bob", "carol")],
+    )
+    space = "/api/v1/admin/spaces/kolkata"
+    place = {"space_id": "kolkata", "starts_at": "2026-12-01T10:00:00+05:30"}
+    assert (await node.post(f"{space}/seats", {"id": "K2"}, admin)).ok
+    for seat_id, holder in ("K1", carol), ("K2", await node.user("dana")):
+        assert (await node.post(BOOKINGS, place | {"seat_id": seat_id}, holder)).ok
+    assert (await node.post(WAITLIST, place | {"seat_id": "K1"}, alice)).ok
+    entry = await (await node.post(WAITLIST, place, bob)).json()
+    assert entry["position"] == 2
+
+    refusal = await (await node.patch(f"{space}/seats/K1", {"retired": True}, admin)).json()
+    change = {"retired": True, "affected_token": refusal["affected"]["token"]}
+    assert (await node.patch(f"{space}/seats/K1", change, admin)).ok
+
+    assert (await seen(node, entry["id"], bob))["position"] == 1
