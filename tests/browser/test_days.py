@@ -8,10 +8,12 @@ import pytest_asyncio
 from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
+from tests.api.support.paths import HQ
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, drag, open_day
+from tests.browser.booking import bar, drag, open_day, stage
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import goto_as
+from tests.browser.owners import MONDAY, TUESDAY, own_screen
+from tests.browser.pages import assert_no_sideways_scroll, goto_as
 
 HEADS = "[...document.querySelectorAll('[role=columnheader]')].slice(1).map((each) => each.textContent)"
 ROW = "[...document.querySelector('.book-row').querySelectorAll('[role=gridcell]')].map((each) => each.dataset.state)"
@@ -96,3 +98,31 @@ async def test_overnight_booking_across_dst_appears_on_both_days(page: Page) -> 
     ]
     await draw(page, "berlin", "2027-03-28")
     assert (await page.evaluate(ROW))[:3] == ["mine", "mine", "free"]
+
+
+async def test_day_with_more_slots_than_the_window_holds_scrolls_inside_the_grid(node, open_page):
+    """A short day fits, and the next day does not. Both grids are equally high."""
+    await node.register("alice")
+    short_day = {"first": MONDAY, "opens": "10:00", "closes": "13:00"}
+    assert (await node.post(f"{HQ}/days", short_day, await node.admin())).ok
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
+    await page.set_viewport_size({"width": 667, "height": 375})
+    table = page.locator(".book-table")
+    await expect(table).to_be_visible()
+    await expect(table).to_have_css("overflow-y", "visible")
+    await page.locator(f".date-strip [value='{TUESDAY}']").click()
+    await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
+    await expect(table).to_have_css("overflow-x", "auto")
+    await assert_no_sideways_scroll(page)
+
+
+async def test_grid_does_not_widen_the_page_before_it_is_measured(node, open_page):
+    await node.register("alice")
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
+    await page.set_viewport_size({"width": 667, "height": 375})
+    table = page.locator(".book-table")
+    await expect(table).to_have_css("overflow-x", "auto")
+    width = await table.evaluate(
+        "(node) => { node.classList.remove('wide'); return document.scrollingElement.scrollWidth; }"
+    )
+    assert width == 667

@@ -207,7 +207,9 @@ export class Stage {
     this.drawJump();
     this.pages = 1;
     this.filter();
-    if (this.isUnfolded) this.openPlan();
+    if (!this.isUnfolded) return;
+    this.openPlan();
+    this.grid?.fit(); // Another day may need a wider grid in a container of the same size.
   }
 
   tab(layout, drawing, text) {
