@@ -82,7 +82,7 @@ class AttendeeEditBody(Body, frozen=True, omit_defaults=True):
     language: GuestLanguage = "en"
 
 
-def edit_of(
+async def edit_of(
     context: RequestContext, body: AttendeeEditBody, organiser_id: str, booking_ids: Sequence[str]
 ) -> AttendeeEdit:
     """Convert the request's additions and removals for a command. Raises `ApiError`."""
@@ -95,7 +95,7 @@ def edit_of(
     ]:
         raise ApiError("invalid-body", errors=errors)
     removed = list(dict.fromkeys(removed + _one_per_mailbox(context, removed, organiser_id, booking_ids)))
-    added = invitations_of(
+    added = await invitations_of(
         context, body.add_attendees, body.language, organiser_id, booking_ids, field="add_attendees"
     )
     # A member who is already invited as a guest stays a guest, and so gets no second invitation. That shows
@@ -135,7 +135,7 @@ def _network_of(context: RequestContext) -> str:
     return context.services.throttle.name_of_client(context.client.address)
 
 
-def invitations_of(
+async def invitations_of(
     context: RequestContext,
     bodies: Sequence[AttendeeBody],
     language: Literal["en", "ru"],
@@ -163,6 +163,8 @@ def invitations_of(
         invitees.append(invitee)
     if errors:
         raise ApiError("invalid-body", errors=errors)
+    if any(invitee.email for invitee in invitees):
+        await context.catch_up()  # The address may be that of a new member.
     invitees = _one_per_mailbox(context, invitees, organiser_id, booking_ids)
     sends_email = any(invitee.email for invitee in invitees)
     network = _network_of(context) if sends_email else ""

@@ -64,7 +64,7 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
     state = await context.read_state()
     booking = managed_booking(state, context.unchecked_user(state), booking_id)
     organiser_id = "" if booking is None else booking.user_id
-    invitations = invitations_of(
+    invitations = await invitations_of(
         context, body.attendees, body.language, organiser_id, () if booking is None else (booking.id,)
     )
     return booking_response(context, await submit(context, SetAttendees(booking_id, invitations), body))
@@ -87,7 +87,7 @@ async def edit_attendees(context: RequestContext, body: MeetingEditBody) -> web.
     state = await context.read_state()
     booking = managed_booking(state, context.unchecked_user(state), booking_id)
     organiser_id, booking_ids = ("", ()) if booking is None else (booking.user_id, (booking.id,))
-    edit = edit_of(context, body, organiser_id, booking_ids)
+    edit = await edit_of(context, body, organiser_id, booking_ids)
     subject = None if body.subject is None else NewSubject(body.subject)
     whole = None if subject else as_one_list(state, [booking] if booking else [], edit)
     command = EditAttendees(booking_id, edit, subject) if whole is None else SetAttendees(booking_id, whole)

@@ -11,6 +11,7 @@ from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import SINCE, needed
 from tests.api.conftest import expect_problem
 from tests.api.support.bookings import PLACE, create_booking
+from tests.api.support.invitations import ADA, import_people
 from tests.api.support.paths import ADMIN_SPACES, BERLIN, BOOKINGS, GROUPS, HQ, PASSES, SERIES, USERS
 from tests.api.support.responses import expect_ok
 from tests.api.support.spaces import SEAT_FIELDS, reserve_attic
@@ -259,6 +260,30 @@ async def test_move_with_a_newer_etag_keeps_the_seat_of_that_revision(follower):
     assert (await expect_ok(response))["seat_id"] == "A2"
 
 
+async def test_days_off_include_a_space_that_the_node_has_missed(follower):
+    with follower.missing():
+        await follower.change("POST", ADMIN_SPACES, NEW_SPACE)
+        booking = await create_booking(
+            follower.node, follower.member, space_id="s", seat_id="S1", starts_at="2026-12-01T10:00:00Z"
+        )
+    await follower.change("POST", f"{BOOKINGS}/cancel-days", {"first": DAY["date"]}, follower.member)
+    shown = await follower.change("GET", f"{BOOKINGS}/{booking['id']}", token=follower.member)
+    assert shown["status"] == "cancelled"
+
+
+@pytest.mark.parametrize(("path", "body"), [(BOOKINGS, PLACE), (SERIES, WEEKLY)])
+async def test_address_of_a_member_whom_the_node_has_missed_invites_no_guest(follower, path, body):
+    await follower.change("PATCH", f"{HQ}/seats/{PLACE['seat_id']}", {"kind": "room", "capacity": 3})
+    with follower.missing():
+        await import_people(follower.node, follower.admin)
+    await follower.change("POST", path, body | {"attendees": [{"name": "Ada", "email": ADA}]})
+    state = follower.node.replica.state
+    invited = {
+        person.user_id for meeting in state.meetings.by_booking.values() for person in meeting.attendees
+    }
+    assert invited == {state.user_by_address(ADA).id}
+
+
 async def test_valid_write_takes_no_barrier(follower):
     await create_booking(follower.node, follower.member)
     assert follower.barriers == 0
@@ -285,6 +310,7 @@ async def test_cut_off_node_refuses_malformed_requests_and_invalid_tokens(follow
         ("/book", DAY | {"time": "noon"}),
         (f"{BOOKINGS}/{booking['id']}/move", {"end_time": "noon"}),
         (SERIES, WEEKLY | bad_date),
+        (BOOKINGS, PLACE | {"attendees": [{"name": "Ada", "email": ADA}] * 2}),
         (f"{series}/extend", {"until": "soon"}),
         (f"{series}/extend", {"until": "2027-01-01"} | bad_date),
         (f"{series}/move", {"seat_id": "A2"} | bad_date),
