@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -56,6 +57,14 @@ def children(demo):
         except OSError:
             continue  # The process has ended meanwhile.
     return found
+
+
+def has_ended(pid):
+    """Return whether a process has ended. An orphan stays a zombie until the system reaps it."""
+    try:
+        return "\nState:\tZ" in Path(f"/proc/{pid}/status").read_text()
+    except OSError:
+        return True
 
 
 def answers(output):
@@ -115,6 +124,23 @@ def test_cuts_outlast_the_relay_and_never_include_a_node_that_bypasses_it(launch
     assert len(processes) == 4
     assert not [pid for pid in processes if Path(f"/proc/{pid}").exists()]
     assert "no demo runs" in launch.command("status", status=3)
+
+
+@pytest.mark.system
+@pytest.mark.timeout(600)
+def test_no_process_outlives_a_killed_demo_even_if_it_hangs(launch):
+    demo = start(launch)
+    launch.command("hang follower")
+    left = list(children(demo))
+    assert len(left) == 4
+    os.kill(demo.pid, signal.SIGKILL)
+    demo.wait(START_SECONDS)
+    give_up_at = time.monotonic() + START_SECONDS
+    while (left := [pid for pid in left if not has_ended(pid)]) and time.monotonic() < give_up_at:
+        time.sleep(0.05)
+    for pid in left:
+        os.kill(pid, signal.SIGKILL)
+    assert not left
 
 
 @pytest.mark.system
