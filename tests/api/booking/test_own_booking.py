@@ -8,7 +8,7 @@ import pytest
 from tests.api.conftest import expect_problem
 from tests.api.support.accounts import create_bot, create_clerk, create_token, id_of, scoped_token
 from tests.api.support.bookings import PLACE, create_booking
-from tests.api.support.paths import BOOKINGS, HQ
+from tests.api.support.paths import ADMIN_SPACES, BOOKINGS, HQ
 from tests.api.support.responses import expect_ok
 from tests.api.support.spaces import reserve_attic
 from tests.client.support.shell import Shell
@@ -147,6 +147,29 @@ async def test_command_names_the_hours_and_status_of_own_bookings(node, alice, r
     assert json.loads((await run(f"book A1 {DAY} 10 --json")).stdout)["own_booking_id"] == first["id"]
 
 
+@pytest.mark.parametrize("obstacle", ["one seat", "office full"])
+async def test_command_names_the_own_booking_for_any_desk_in_any_space(node, alice, run, obstacle):
+    booking = await create_booking(node, alice, space_id="berlin", seat_id="D1", starts_at=at(12))
+    admin = await node.admin()
+    for space in (await expect_ok(await node.get("/api/v1/spaces", admin)))["items"]:
+        if obstacle == "one seat":
+            policy = ONE_SEAT | {"one_seat_everywhere": True}
+            await expect_ok(await node.patch(f"{ADMIN_SPACES}/{space['id']}", {"policy": policy}, admin))
+        elif space["id"] != "berlin":
+            assert (await run(f"space retire {space['id']}", admin)).exit_code == 0
+    if obstacle == "office full":
+        await create_booking(node, admin, space_id="berlin", seat_id="D2", starts_at=at(12))
+    day = f"{DAY} --part day" if obstacle == "one seat" else f"{DAY} 10"
+    result = await run(f"book any {day}")
+    lines = result.stderr.splitlines()
+    assert (result.exit_code, lines[0].startswith("Refused: You already have Desk D1")) == (1, True), lines
+    assert lines[1] == f"  {DAY} 10:00–11:00 (Europe/Berlin)  confirmed  {booking['id']}"
+    assert json.loads((await run(f"book any {day} --json")).stdout)["own_booking_id"] == booking["id"]
+    unmatched = (await run(f"book any {day} --with monitor")).stderr
+    assert ("no such seat is free" in unmatched) == (obstacle == "office full")
+    assert "You already have Desk" not in unmatched
+
+
 async def test_command_tells_a_holder_to_release_the_fixed_desk_and_not_to_cancel(node, alice, run):
     terms = {"seat_id": "A1", "user_id": await id_of(node, alice), "from": DAY}
     await expect_ok(await node.post("/api/v1/spaces/hq/assignments", terms, await node.admin()), 201)
@@ -166,6 +189,11 @@ async def test_command_tells_a_holder_to_release_the_fixed_desk_and_not_to_cance
 @pytest.mark.parametrize("words", ["0001-01-01 00:00", f"{DAY} 10 --slots {10**15}"])
 async def test_command_shows_the_refusal_of_a_time_that_cannot_be_computed(run, words):
     assert (await run(f"book A1 {words}")).stderr.startswith("Refused: The body is not valid")
+
+
+async def test_any_desk_at_a_time_that_cannot_be_computed_is_refused_without_a_crash(run):
+    result = await run("book any 0001-01-01 00:00")
+    assert (result.exit_code, bool(result.stderr)) == (1, True)
 
 
 async def test_command_says_when_a_booking_pauses_a_wait(node, alice, run):

@@ -1,12 +1,14 @@
 """`deskraft book any`. The node chooses the desk, so the command only has to choose the space."""
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 import click
 
-from deskraft.client.cli import repeats
-from deskraft.client.errors import Refused
+from deskraft.client.cli import completion, repeats
+from deskraft.client.cli.commands.booking import own_seat
+from deskraft.client.errors import DeskraftError, Refused
 lazy from deskraft.client._async_client import Client
 lazy from deskraft.client.models import Booking
 
@@ -18,7 +20,12 @@ async def book(
     if space_id is None:
         earlier = await repeats.earlier_write(client)
         if earlier is None:
-            space_id = await _best_space(client, date, time, request)
+            try:
+                space_id = await _best_space(client, date, time, request)
+            except Refused, click.ClickException:
+                if booking := await _ask_own_space(client, date, time, request):
+                    return booking
+                raise
         elif earlier.booking is not None:
             space_id = earlier.booking.space_id
         else:
@@ -45,6 +52,32 @@ async def _best_space(client: Client, date: str, time: str | None, request: Mapp
             "no such seat is free then; wait for one with: deskraft waitlist join any …"
         )
     return suggestions[0].space_id
+
+
+async def _ask_own_space(
+    client: Client, date: str, time: str | None, request: Mapping[str, Any]
+) -> Booking | None:
+    """Send the request to a space in which the person has a booking then, because suggestions never name one.
+
+    Raise the refusal if it has `own_booking_id`. Return the booking if a desk has become free, or else None.
+    """
+    own: list[Booking] = []
+    if request["guest"] is None:
+        # The caller may not be allowed to read the bookings, and the time may be out of range.
+        with suppress(DeskraftError, OverflowError):
+            spaces = await client.spaces()
+            wanted = own_seat.wanted_in(
+                spaces, completion.ANY_SEAT, date, time, request["slots"], request["part"]
+            )
+            own = await own_seat.bookings_during(client, list(wanted), request["user_id"])
+    if not own:
+        return None
+    try:
+        return await client.book_any(date, time, space=own[0].space_id, **request)
+    except Refused as refused:
+        if refused.problem.own_booking_id:
+            raise
+        return None
 
 
 async def _repeat_refused(client: Client, date: str, time: str | None, request: Mapping[str, Any]) -> Booking:

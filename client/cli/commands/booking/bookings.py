@@ -226,7 +226,7 @@ def book(
             if guest is not None or not own_seat.may_explain(refused):
                 raise
             searched = [space for space in spaces.values() if space_id in (None, space.id)]
-            wanted = own_seat.wanted_in(searched, seat, date, time, slots, part)
+            wanted = list(own_seat.wanted_in(searched, seat, date, time, slots, part))
             raise await own_seat.explained(client, refused, wanted, user_id, login) from None
         if not context.wants_json():
             spaces.update(await _spaces_if_any(client))

@@ -1,6 +1,6 @@
 """Explains a refused booking by a booking or fixed desk that the same person already has."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
@@ -57,8 +57,8 @@ def may_explain(refused: Refused) -> bool:
 
 def wanted_in(
     spaces: Iterable[Space], seat: str, date: str, time: str | None, slots: int, part: str | None
-) -> Wanted | None:
-    """Return what `deskraft book` asked for, or None if none of the spaces has the seat."""
+) -> Iterator[Wanted]:
+    """Yield what `deskraft book` asked for, in each of the spaces that has the seat."""
     for space in spaces:
         seat_ids = NameIndex((candidate.id, candidate.label) for candidate in space.seats).matches(seat)
         if seat == completion.ANY_SEAT:
@@ -67,13 +67,12 @@ def wanted_in(
             continue
         if time is not None:
             start = _instant(space, date, time)
-            return Wanted(
-                space.id, seat_ids[0], date, start, start + timedelta(minutes=slots * space.slot_minutes)
-            )
-        hours = {day_part.name.casefold(): (day_part.starts, day_part.ends) for day_part in space.day_parts}
-        starts, ends = hours.get((part or "").casefold(), (space.opens, space.closes))
-        return Wanted(space.id, seat_ids[0], date, _instant(space, date, starts), _instant(space, date, ends))
-    return None
+            end = start + timedelta(minutes=slots * space.slot_minutes)
+        else:
+            hours = {each.name.casefold(): (each.starts, each.ends) for each in space.day_parts}
+            starts, ends = hours.get((part or "").casefold(), (space.opens, space.closes))
+            start, end = _instant(space, date, starts), _instant(space, date, ends)
+        yield Wanted(space.id, seat_ids[0], date, start, end)
 
 
 def _instant(space: Space, date: str, clock: str) -> datetime:
@@ -85,40 +84,47 @@ def _instant(space: Space, date: str, clock: str) -> datetime:
 async def explained(
     client: Client,
     refused: Refused,
-    wanted: Wanted | None,
+    wanted: Sequence[Wanted],
     user_id: str | None = None,
     login: str | None = None,
 ) -> Refused:
-    """Return `AlreadyBooked` if the person's own bookings or fixed desk explain the refusal, and otherwise the refusal itself."""
+    """Return `AlreadyBooked` if the person's bookings or fixed desk explain the refusal, or else `refused`.
+
+    `wanted` has an item for each space that the request may have meant.
+    """
     own_id = refused.problem.own_booking_id
-    if wanted is None or context.wants_json() or not may_explain(refused):
+    if not wanted or context.wants_json() or not may_explain(refused):
         return refused
     # The caller may be allowed to book, but not to read these bookings.
     with suppress(DeskraftError):
         if not own_id:
-            return await _by_fixed_desk(client, refused, wanted, user_id, login) or refused
-        bookings = await _bookings_during(client, wanted, user_id)
+            return await _by_fixed_desk(client, refused, wanted[0], user_id, login) or refused
+        bookings = await bookings_during(client, wanted, user_id)
         if own := next((booking for booking in bookings if booking.id == own_id), None):
-            same_seat = [booking for booking in bookings if booking.seat_id == own.seat_id]
-            return _by_bookings(refused, wanted, same_seat, login)
+            seat = own.space_id, own.seat_id
+            same_seat = [booking for booking in bookings if (booking.space_id, booking.seat_id) == seat]
+            there = next(each for each in wanted if each.space_id == own.space_id)
+            return _by_bookings(refused, there, same_seat, login)
     return refused
 
 
-async def _bookings_during(client: Client, wanted: Wanted, user_id: str | None) -> list[Booking]:
+async def bookings_during(client: Client, wanted: Sequence[Wanted], user_id: str | None) -> list[Booking]:
     """Return the person's bookings that hold the wanted seat, or any seat, for some of the wanted time.
 
     A pending change also holds its approved place, and is returned at that place if only that one matches.
     """
-    agenda = client.agenda(user_id=user_id, space_id=wanted.space_id, limit=PAGE_ITEMS)
+    by_space = {each.space_id: each for each in wanted}
+    only_space_id = wanted[0].space_id if len(wanted) == 1 else None
+    agenda = client.agenda(user_id=user_id, space_id=only_space_id, limit=PAGE_ITEMS)
     bookings = []
     for booking in await context.first_items(agenda, BOOKINGS_SEARCHED):
+        if (there := by_space.get(booking.space_id)) is None:
+            continue
         places = [booking]
         if (approved := booking.approved_place) is not None:
             label = booking.seat_label if approved.seat_id == booking.seat_id else approved.seat_id
             places.append(replace(booking, **asdict(approved), seat_label=label, status="confirmed"))
-        matches = [
-            place for place in places if wanted.seat_id in ("", place.seat_id) and wanted.overlap(place)
-        ]
+        matches = [place for place in places if there.seat_id in ("", place.seat_id) and there.overlap(place)]
         bookings += matches[:1]
     return bookings
 
@@ -166,5 +172,5 @@ async def _fixed_desk_label(client: Client, wanted: Wanted, user_id: str | None)
             state == "mine" and wanted.overlap(slot)
             for slot, state in zip(day.slots, seat.slots, strict=False)
         ):
-            return "" if await _bookings_during(client, wanted, user_id) else seat.label
+            return "" if await bookings_during(client, [wanted], user_id) else seat.label
     return ""

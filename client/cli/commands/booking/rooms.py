@@ -188,7 +188,7 @@ def book(
             )
         except Refused as refused:
             wanted = own_seat.Wanted(offer.space_id, offer.seat_id, date, offer.starts_at, offer.ends_at)
-            raise await own_seat.explained(client, refused, wanted) from None
+            raise await own_seat.explained(client, refused, [wanted]) from None
 
     def advise(refused: Refused) -> None:
         if not own_seat.advise(refused):
