@@ -158,7 +158,8 @@ class Bookings(BaseClient):
     ) -> Booking:
         """Move a booking to another seat or time; omitted values are unchanged. If the move is refused, the booking is unchanged.
 
-        A larger `slots`, or a later `end_time` such as "16:00", extends the booking, even after it has started.
+        A larger `slots`, or a later `end_time` such as "16:00", extends the booking, even after it has
+        started.
         """
         body = _given(seat_id=seat_id, starts_at=starts_at, date=date, time=clock)
         body |= _given(slots=slots, end_time=end_time)

@@ -219,8 +219,8 @@ class Membership(BaseClient):
         return decoded(await self._get_from(server, f"/api/v1/cluster/receipts/{index}"), Receipt)
 
     async def sightings(self, server: str | None = None) -> Sightings:
-        """Return the cluster events observed by `server`, or by the first node that responds. Other nodes may have
-        observed different events.
+        """Return the cluster events observed by `server`, or by the first node that responds. Other nodes
+        may have observed different events.
 
         For administrators, and for clients on the node's machine. Raises Refused, or NoNodeAnswers.
         """

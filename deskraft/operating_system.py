@@ -201,9 +201,10 @@ def shell_word(word: str | Path) -> str:
 def trust_host_authorities() -> None:
     """Make this process trust the host's certificate authorities, unless SSL_CERT_DIR names others.
 
-    Some builds of Python, such as conda-forge's, read only a list of their own, and their folder of authorities
-    is empty. SSL_CERT_FILE replaces the list, so it would drop every public authority, whereas Debian's Python
-    keeps them in its folder. Call this before aiohttp is imported, because its import loads the authorities.
+    Some builds of Python, such as conda-forge's, read only a list of their own, and their folder of
+    authorities is empty. SSL_CERT_FILE replaces the list, so it would drop every public authority, whereas
+    Debian's Python keeps them in its folder. Call this before aiohttp is imported, because its import loads
+    the authorities.
     """
     bundle = next(filter(os.path.isfile, HOST_CA_FILES), None)
     if bundle is None or "SSL_CERT_DIR" in os.environ:

@@ -129,9 +129,10 @@ class Premises(Section):
         if_match: str = "",
         key: str | None = None,
     ) -> SpaceChange:
-        """Change a space; omitted arguments stay as they are. `hours` maps weekdays ("mon" …) to hours, or to None for closed. `policy`
-        maps fields to limits; 0 or False removes one. `zone_rules`, `group_policies`, `day_parts`, `seat_fields` and `questions`
-        replace the whole list. Raises Refused: "unknown-group".
+        """Change a space; omitted arguments stay as they are. `hours` maps weekdays ("mon" …) to hours, or to
+        None for closed. `policy` maps fields to limits; 0 or False removes one. `zone_rules`,
+        `group_policies`, `day_parts`, `seat_fields` and `questions` replace the whole list. Raises Refused:
+        "unknown-group".
         """
         body = _given(
             name=name, timezone=timezone, slot_minutes=slot_minutes, hours=hours, policy=policy, retired=retired,

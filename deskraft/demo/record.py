@@ -87,7 +87,7 @@ class Record:
         self.write()
 
     def settle(self, wanted: list[str], port: int | None) -> None:
-        """Record the node ids and `--port`, or raise `LaunchError` if the directory holds data of other nodes or ports."""
+        """Record the node ids and `--port`. Raise `LaunchError` if the data is of other nodes or ports."""
         if self.nodes and self.port != port:
             raise LaunchError(
                 f"{self._data_dir} holds a cluster on other ports: leave out --port, or start over with --fresh",
