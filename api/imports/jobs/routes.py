@@ -36,7 +36,8 @@ ROUTES = Routes()
 )
 async def create_job(context: RequestContext, body: ImportJobBody) -> web.Response:
     """Supports files of up to 250,000 rows and 64 MiB. After creating the job, upload the file and then poll the job. The whole
-    file is validated first and then applied in parts. A token needs the scope `admin:people` for every table but people.
+    file is validated first and then applied in parts. A token needs the scope `admin:people` for every
+    table but people.
 
     After an interruption, upload the file again as a new job on any node. Rows that are already stored count as unchanged.
     """
