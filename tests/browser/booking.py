@@ -22,7 +22,7 @@ def date_of(day: datetime) -> str:
 
 async def open_day(page: Page, space: str, date: str) -> None:
     """Open the booking screen for a space and date through the URL hash, and wait until it has rendered."""
-    # A booking screen that is still loading would overwrite the new URL. It has loaded once it has a heading.
+    # The page has started once it has a heading.
     await expect(page.locator("main h1").first).to_be_attached()
     await page.evaluate("hash => { location.hash = hash; }", f"#/book?space={space}&date={date}")
     await expect(stage(page)).to_have_attribute("data-day", f"{space} {date}")

@@ -61,6 +61,35 @@ async def test_another_date_leaves_a_placeholder_and_shows_the_wait(node, open_p
     await expect(note(page)).to_have_count(0)
 
 
+# With `isLate`, a `hashchange` event waits for `deliver()`, as it does while the browser runs earlier tasks.
+HOLD_HASH_CHANGE = """addEventListener("hashchange", (event) => {
+    if (!window.isLate || !event.isTrusted) return;
+    event.stopImmediatePropagation();
+    window.deliver = () => dispatchEvent(new HashChangeEvent("hashchange", event));
+}, true)"""
+
+
+@pytest.mark.parametrize("is_event_late", [False, True])
+async def test_book_follows_a_link_to_another_day_while_it_loads(node, open_page, is_event_late):
+    await node.user()
+    page = await own_screen(node, open_page, "mine")
+    await page.add_init_script(HOLD_HASH_CHANGE)  # This listener must precede the page's own.
+    await page.reload()
+    await expect(page.get_by_role("heading", level=1)).to_have_text("My bookings")
+    follow = "date => { location.hash = `#/book?space=hq&date=${date}`; }"
+    may_answer = await hold_requests(page, "/me/week")
+    async with page.expect_request("**/me/week*"):
+        await page.evaluate(follow, MONDAY)
+    await page.evaluate("isLate => { window.isLate = isLate; }", is_event_late)
+    await page.evaluate(follow, TUESDAY)
+    may_answer.set()
+    if is_event_late:
+        await expect(stage(page)).to_have_attribute("data-day", f"hq {MONDAY}")
+        await page.evaluate("deliver()")
+    await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
+    assert f"date={TUESDAY}" in page.url
+
+
 async def test_cancelled_row_is_dimmed_until_it_leaves_and_undo_shows_its_wait(node, open_page):
     await booked(node, await node.user(), "A1", MONDAY, 10)
     page = await own_screen(node, open_page, "mine", device="phone")

@@ -2,6 +2,8 @@
 
 import { replaceAddress } from "./back.js";
 
+let shownHash = ""; // The URL hash of the view on the screen. A navigation changes the URL before the view.
+
 /** Navigate to a view: `go("book", {space: "hq"})`. */
 export function go(path, parameters = {}) {
   location.hash = hash(path, parameters);
@@ -17,11 +19,20 @@ export function hash(path, parameters = {}) {
 
 /**
  * Update the URL with the view's current parameters, without re-rendering. Does nothing if the user is already
- * navigating to another view. A `date` that is `today` is left out, so that the address still means today tomorrow.
+ * navigating elsewhere, even within the view. A `date` that is `today` is left out, so that the address still
+ * means today tomorrow.
  */
 export function note(path, parameters, today = "") {
   const date = parameters.date === today ? null : parameters.date;
-  if (["", path].includes(route().path)) replaceAddress(hash(path, { ...parameters, date }));
+  if (location.hash !== shownHash || !["", path].includes(route().path)) return;
+  replaceAddress(hash(path, { ...parameters, date }));
+  shownHash = location.hash;
+}
+
+/** Return `route()` for the view that is about to be shown, which may then update the URL with `note`. */
+export function enterRoute() {
+  shownHash = location.hash;
+  return route();
 }
 
 /** Parse the current URL hash into {path, parameters}. */
