@@ -8,7 +8,7 @@ import { Dismissed, user } from "../../lib/session.js";
 import { button } from "../../lib/ui.js";
 import { Draft } from "./draft.js";
 import { AnswerFields, answersBody } from "./fields.js";
-import { answerText } from "./questions.js";
+import { answersOf, answerText } from "./questions.js";
 import { isUnseen } from "./seen.js";
 
 /** @import { Question } from "./questions.js" */
@@ -38,6 +38,12 @@ export class AnswerLine {
     this.#draft.choose(place, memberId);
     this.#draw();
     return this.node.hidden ? null : this.node;
+  }
+
+  /** Begin with the answers of a waitlist entry, as if the user had entered them. `whom` is as for `show`. */
+  takeFrom(entry, whom) {
+    this.show(entry, whom);
+    this.#draft.entered = answersOf(entry);
   }
 
   /** Read the prefilled answers again, because the member's bookings have changed. */

@@ -111,7 +111,7 @@ export async function cancelBooking(view, booking) {
   if (scope === "one") await cancelOne(view, booking);
   else if (scope && (await confirmExpired(datesInScope(view, booking, scope)))) {
     const send = () => cancelRest(view, series, scopeBody(series?.earlier ? scope : "rest", booking));
-    await giveUpSeats(datesInScope(view, booking, scope), send, { entries: view.data.waiting });
+    await giveUpSeats(datesInScope(view, booking, scope), send);
   }
 }
 
@@ -126,15 +126,14 @@ const promptForScope = (title, text, scopes) =>
   ]);
 
 /**
- * Cancel one booking, and resolve with {cancelled, isWaitKept}. `entries` are its owner's waitlist entries, if
- * the screen has them all. If the cluster does not answer, the error names the booking, because the user may
- * have moved on.
+ * Cancel one booking, and resolve with {cancelled, isWaitKept}. If the cluster does not answer, the error
+ * names the booking, because the user may have moved on.
  */
-export async function sendCancel(booking, entries = /** @type {any} */ (undefined)) {
+export async function sendCancel(booking) {
   const path = bookingPath(booking.id, "cancel");
   const send = async (isWaitKept) => ({ cancelled: await api.post(path, {}), isWaitKept });
   try {
-    return await giveUpSeats([booking], send, { entries });
+    return await giveUpSeats([booking], send);
   } catch (problem) {
     if (problem.status === 503) problem.subject = translate("mine.cancelling", { what: placeName(booking) });
     throw problem;
@@ -145,7 +144,7 @@ function cancelOne(view, booking) {
   return act(view, async () => {
     const refund = await confirmRefund(booking);
     if (refund === null) return;
-    const { cancelled, isWaitKept } = await sendCancel(booking, view.data.waiting);
+    const { cancelled, isWaitKept } = await sendCancel(booking);
     toast(`${translate("mine.cancelled", { what: briefName(cancelled) })} ${refund}`.trim(), {
       actions: booking.seat_unavailable || isWaitKept ? [] : [undoOf(cancelled, view.reload)],
     });

@@ -7,25 +7,24 @@ import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, waitlistPath } from "../../lib/requests.js";
 import { Dismissed, user } from "../../lib/session.js";
-import { isLive, spaceOf } from "../../lib/spaces.js";
+import { isLive, rereadSpaces, spaceOf } from "../../lib/spaces.js";
 import { dateOf, overlaps } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
+import { AnswerLine } from "../answers/line.js";
 import { readSlots } from "../book/availability.js";
 import { Day } from "../book/day.js";
 import { wish } from "../book/requests.js";
 import { roomOf } from "../rooms/attendees.js";
 import { placeName, slotsOf } from "./labels.js";
 
-const READ_MS = 5_000; // A cancellation or a move waits no longer than this for the waitlist.
-
 /** Return the `user_id` by which a request names the owner of a booking or entry. The user needs none. */
 const whomOf = ({ user_id: id }) => (id === user()?.id ? "" : id);
 
-/** Resolve with the entries of a booking's owner, or with none for a guest or if the read fails. */
-async function readEntries(booking, options = {}) {
+/** Resolve with the entries of a booking's owner, or with none for a guest. */
+async function readEntries(booking) {
   if (!booking?.user_id) return [];
-  const reading = api.get("/api/v1/waitlist", { user_id: whomOf(booking) }, options);
-  return reading.then(({ items }) => items).catch(() => []);
+  // A node without a quorum may not know of an entry.
+  return (await api.get("/api/v1/waitlist", { user_id: whomOf(booking) }, { refusesStale: true })).items;
 }
 
 const pauses = (booking, entry) =>
@@ -47,21 +46,20 @@ const leave = (entry) => api.post(waitlistPath(entry.id, "leave"), {});
 /**
  * Cancel, move or end the `bookings` of one person by `send`, and resolve with its result. If that would resume
  * a wait, which may book and charge another seat at once, the user first chooses whether to leave the wait.
- * Throws Dismissed if the user goes back.
+ * Throws Dismissed if the user goes back. Nothing is sent if the waitlist cannot be read.
  *
  * `send` is told whether a wait is kept. It must then offer no Undo, which would leave two paid seats.
  * @template Result
  * @param {any[]} bookings
  * @param {(isWaitKept: boolean) => Promise<Result>} send
- * @param {{ verb?: "cancel" | "move" | "free", keeps?: any[], entries?: any[] }} options `verb` names the
- * action on the buttons. `keeps` are the times that the person has afterwards. `entries` are the person's
- * waitlist entries, if the screen has them all.
+ * @param {{ verb?: "cancel" | "move" | "free", keeps?: any[] }} options `verb` names the action on the
+ * buttons. `keeps` are the times that the person has afterwards.
  * @returns {Promise<Result>}
  */
-export async function giveUpSeats(bookings, send, { verb = "cancel", keeps = [], entries } = {}) {
+export async function giveUpSeats(bookings, send, { verb = "cancel", keeps = [] } = {}) {
   const userId = user()?.id;
   const freed = bookings.filter((booking) => !keeps.some((time) => covers(time, booking)));
-  const all = entries ?? (await readEntries(freed[0], { signal: AbortSignal.timeout(READ_MS) }));
+  const all = await readEntries(freed[0]);
   if (user()?.id !== userId) throw new Dismissed();
   const resuming = pausedBy(freed, all).filter((entry) => !keeps.some((time) => overlaps(time, entry)));
   if (!resuming.length) return send(false);
@@ -91,7 +89,7 @@ export async function giveUpSeats(bookings, send, { verb = "cancel", keeps = [],
 export async function reportPaused(answer) {
   const userId = user()?.id;
   const bookings = (answer.items?.flatMap((item) => item.booking ?? []) ?? [answer]).filter(isLive);
-  const paused = pausedBy(bookings, await readEntries(bookings[0]));
+  const paused = pausedBy(bookings, await readEntries(bookings[0]).catch(() => []));
   const isOpen = await Promise.all(paused.map((entry) => mayWaitAnyway(entry, bookings)));
   if (user()?.id !== userId) return;
   const say = (entries, actions = []) => {
@@ -121,23 +119,32 @@ async function waitAnyway(entry) {
   const title = translate("mine.waitAnyway");
   const text = translate("mine.waitAnywaySure", { what: placeName(entry) });
   if (!(await confirmDialog(text, { title, confirm: title }))) return;
+  const answered = await answerAgain(entry);
   await leave(entry);
-  await joinAgain(entry);
+  await joinAgain(answered);
+}
+
+/** Resolve with the entry, keeping the answers that still fit. A missing required answer is asked for. */
+async function answerAgain(entry) {
+  const userId = user()?.id;
+  await rereadSpaces([entry.space_id]);
+  if (user()?.id !== userId) throw new Dismissed();
+  const line = new AnswerLine();
+  line.takeFrom(entry, whomOf(entry));
+  const { answers } = await line.ask(entry, whomOf(entry), placeName(entry), translate("week.wait"));
+  return { ...entry, answers };
 }
 
 async function joinAgain(entry) {
-  const { answers = {}, attributes, fields } = entry;
+  const { answers, attributes, fields } = entry;
   const place = wish({ ...entry, slots: slotsOf(entry) }, whomOf(entry));
-  // An empty set of answers would be refused if a question is required.
-  const body = { ...place, attributes, fields, ...(Object.keys(answers).length > 0 && { answers }) };
+  const body = { ...place, attributes, fields, answers };
   try {
     const joined = await api.post("/api/v1/waitlist", body);
     const what = placeName(joined);
     toast(translate(joined.status === "promoted" ? "book.promoted" : "mine.waitsAgain", { what }));
   } catch (problem) {
-    // If the owner has changed the questions meanwhile, the old answers would be refused again.
-    const next = problem.code === "invalid-body" ? { ...entry, answers: {} } : entry;
-    const actions = [{ text: translate("mine.joinAgain"), act: () => joinAgain(next) }];
+    const actions = [{ text: translate("mine.joinAgain"), act: () => answerAgain(entry).then(joinAgain) }];
     toast(`${endedText([entry])} ${problemText(problem)}`, { kind: "bad", actions });
   }
 }
