@@ -38,7 +38,7 @@ from tests.browser.booking import bar, date_of, day_after, set_hours
 from tests.browser.chromium import NoChromiumError, launch_first_usable
 from tests.browser.pages import LOCALES, VIEWPORTS, log_in
 from tests.browser.people import PASSWORD, Person
-from tests.browser.world import CLUSTER, World
+from tests.browser.world import CLUSTER, QUESTIONS, World
 
 PICTURES = ROOT / "docs" / "pictures"
 QUALITY = 82
@@ -84,6 +84,13 @@ async def choose_hours(page: Page) -> None:
     await set_hours(page, "18:00", "20:00")
     await expect(bar(page)).to_contain_text("18:00–20:00")
     await page.evaluate("scrollTo(0, 0)")
+
+
+async def answer(page: Page) -> None:
+    """Press Book, and answer the questions that it asks."""
+    await bar(page).locator("button.main").click()
+    await page.locator("dialog [name=answer-0]").fill("K 123 MA")
+    await page.locator("dialog [name=answer-1]").select_option(index=1)
 
 
 async def show_week(page: Page) -> None:
@@ -224,6 +231,11 @@ async def take_all(browser: Browser, cluster: ProcessCluster, folder: Path) -> i
         if shot.language != spoken:
             await world.speak(spoken := shot.language)
         size += await visit(visitors, shot, folder)
+    day = f"book?space=loft&date={date_of(world.at(5, 12))}"
+    for language in QUESTIONS:
+        await world.ask(language)
+        for kind in ("phone", ""):
+            size += await visit(visitors, Shot("questions", day, language, kind, prepare=answer), folder)
     return size + await take_cluster(visitors, cluster, leader, folder)
 
 

@@ -34,6 +34,18 @@ NAMES = {
     "ru": {"space": "Лофт на Мясницкой", "hall": "Зал", "quiet": "Тихая комната"},
     "en": {"space": "Myasnitskaya Loft", "hall": "Hall", "quiet": "Quiet room"},
 }
+QUESTIONS: dict[str, list[dict[str, Any]]] = {
+    "ru": [
+        {"name": "Номер машины", "hint": "Для пропуска на парковку", "required": True},
+        {"name": "Обед", "options": ["Суп", "Салат"]},
+        {"name": "Шкафчик", "options": ["Нужен"]},
+    ],
+    "en": [
+        {"name": "Car's plate", "hint": "For the car park's barrier", "required": True},
+        {"name": "Lunch", "options": ["Soup", "Salad"]},
+        {"name": "Locker", "options": ["I need one"]},
+    ],
+}
 REASONS = {"closed": "Ремонт / Repair works", "broken": "Лампа / Lamp"}
 
 
@@ -70,6 +82,11 @@ class World:
         for seat_id, x, y, zone, attributes in DESKS:
             body = {"x": x, "y": y, "zone": names[zone], "attributes": attributes}
             await self.admin.call("PATCH", f"/api/v1/admin/spaces/loft/seats/{seat_id}", body)
+
+    async def ask(self, language: str) -> None:
+        """Give the space a text, a list and a tick box as its questions, in the given language."""
+        await self.speak(language)
+        await self.admin.call("PATCH", "/api/v1/admin/spaces/loft", {"questions": QUESTIONS[language]})
 
     async def _shape(self) -> None:
         closed = {"first": date_of(self.at(4, 12)), "reason": REASONS["closed"]}
