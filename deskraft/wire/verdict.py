@@ -72,6 +72,8 @@ def verdict_of(
             peer_ids = survey.far_from(member.id) if kind == "slow-link" else survey.unlinked_from(member.id)
             peers = " and ".join(sorted(peer_ids & survey.up))
             text = "is reading its data" if member.id in starting else _PROBLEMS[kind]
+            if kind == "cut-off" and not survey.has_leader():
+                text = "is cut off"
             if kind == "cut-off" and member.id in survey.not_ready:
                 text = "is not ready"  # A node that fetches the state over a slow line only looks cut off.
             if kind == "slow-link" and member.id in survey.slow_lines:

@@ -94,6 +94,10 @@ CASES = [
         "Degraded: 2 of 3 nodes; none may fail; n1 is cut off from the leader",
     ),
     (
+        views(3, down="n1", cut_off="n2"),
+        f"Unavailable: 1 of 3 nodes; {NO_MAJORITY}; n1 is down; n2 is cut off",
+    ),
+    (
         views(3, firewalled="n1"),
         "Degraded: 3 of 3 nodes; one may fail; n1 answers its peers but not this command",
     ),
