@@ -15,7 +15,8 @@ has persisted its permission. If one of those disks is lost, the entries that it
 committed, and the other members may wait forever.
 
 Limitation: if *all* machines in cluster.yml lose their disks, only a running member that joined later can
-reveal that an old cluster exists.
+reveal that an old cluster exists. And a founder that has neither the permission nor an entry cannot help to
+elect a leader, even if its disk is registered; until a leader reaches it, it counts as a failed member.
 """
 
 from collections.abc import Callable, Collection, Mapping

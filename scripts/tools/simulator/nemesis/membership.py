@@ -213,11 +213,13 @@ class Life:
 
         It cannot while a removal is pending or has an unknown outcome, because a configuration takes effect as soon as it is in
         a log (Ongaro's thesis, 4.1). A founder whose disk was never registered counts as a failure already,
-        because only a majority of the others can register it.
+        because only a majority of the others can register it. So does one that has never stored an entry,
+        because an empty disk does not vote (`node.raft.bootstrap`).
         """
         certain = not self._leaving and self._maybe_left < self._world.checker.membership_at
-        registered = sum(member.voter and member.incarnation != "" for member in configuration.members)
-        return certain and not self._is_degraded() and registered > configuration.majority
+        registered = [member.id for member in configuration.members if member.voter and member.incarnation]
+        voting = sum(self._world.nodes[node_id].durable_index > 1 for node_id in registered)
+        return certain and not self._is_degraded() and voting > configuration.majority
 
     def _replace(self, configuration: Configuration, victim: SimNode, rng: random.Random) -> None:
         node_id = victim.node_id
