@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking.approval.held_places import place_of
+from deskraft.statemachine.booking.attendee_edits.model import EditAttendees
 from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, DayGrid
 from deskraft.statemachine.booking.rooms.model import DeclineAsGuest, DeclineMeeting
 from deskraft.statemachine.booking.series.model import (
@@ -70,18 +71,28 @@ def _extension(state: State, series: Series, name: str, rng: random.Random) -> E
 
 
 def complaints(acts: list[Act], state: State) -> Iterator[str]:
-    """Yield a violation for each meeting that lacks its series' last acknowledged title, or that has a rejected title."""
+    """Yield a violation for each meeting that has a rejected title, or lacks its series' last acknowledged one.
+
+    A date may have a title of its own instead, if that is newer.
+    """
     last: dict[str, ChangeSeries] = {}
+    newer_titles: dict[str, set[tuple[str, str]]] = {}  # By series: the (booking id, title) pairs since.
     refused: set[str] = set()
     # Series with an unknown outcome: the owner's session ended between two attempts.
     uncertain: set[str] = set()
     answered = [(act.operation, act.operation.outcome) for act in acts if act.operation.outcome is not None]
     for operation, outcome in sorted(answered, key=lambda pair: (pair[1].index, pair[1].position)):
-        if not isinstance(change := operation.command, ChangeSeries) or change.subject is None:
+        change = operation.command
+        is_uncertain = outcome.code == "unauthenticated" and operation.attempts > 1
+        if isinstance(change, EditAttendees) and change.subject is not None and (outcome.ok or is_uncertain):
+            for titles in newer_titles.values():
+                titles.add((change.booking_id, change.subject.text))
+        if not isinstance(change, ChangeSeries) or change.subject is None:
             continue
         if outcome.ok:
             last[change.series_id] = change
-        elif outcome.code == "unauthenticated" and operation.attempts > 1:
+            newer_titles[change.series_id] = set()
+        elif is_uncertain:
             uncertain.add(change.series_id)
         else:
             refused.add(change.subject)
@@ -97,6 +108,8 @@ def complaints(acts: list[Act], state: State) -> Iterator[str]:
             yield f"{booking.id} has the title of {subject}, which was refused"
         newest = last.get(series.id)
         if newest is None or newest.from_booking_id not in ("", booking.id) or subject == newest.subject:
+            continue
+        if (booking.id, subject) in newer_titles[series.id]:
             continue
         is_restored = any(step.kind == "reinstated" for step in state.bookings.history_of(booking))
         if not (is_restored and newest in before_upgrade):
