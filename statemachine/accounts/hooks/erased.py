@@ -50,6 +50,7 @@ def delete_records(tables: Tables, context: ApplyContext, user_id: str) -> None:
     erase_archived(tables, user_id)
     tables.series.purge_user(user_id)
     tables.undo.purge_user(user_id)
+    # Both sides are equal from version 12, because `before_erasing` has then closed the accounts.
     if tables.version < gates.ERASURE_SELLS_NO_MONTH:
         close_accounts(tables, context, user_id=user_id)
     waitlist.purge_user(tables, context, user_id)
