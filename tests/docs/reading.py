@@ -119,6 +119,8 @@ class Reader:
             "LANG": "C.UTF-8",
             "PATH": f"{PYTHON}:{os.environ['PATH']}",
             "DESKRAFT_SERVER": servers,
+            # Otherwise a documented pytest command would delete the folders of the machine's earlier runs.
+            "PYTEST_DEBUG_TEMPROOT": str(home),
             "SSL_CERT_FILE": os.devnull,  # Otherwise every command would parse the system's CA certificates twice.
         }
         opened = Terminal(self.folder, environment, self._answered)
