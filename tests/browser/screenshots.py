@@ -66,7 +66,7 @@ class Shot(NamedTuple):
 
 
 async def make_room(page: Page) -> None:
-    """Make a desktop viewport tall enough to show the whole floor plan."""
+    """Make a desktop viewport tall enough to show the whole floor plan, or the nodes' cards."""
     if page.viewport_size == VIEWPORTS["desktop"]:
         await page.set_viewport_size({"width": 1280, "height": 1000})
 
@@ -244,6 +244,7 @@ async def take_cluster(visitors: Visitors, cluster: ProcessCluster, leader: Node
     pages = [await visitors.page(shot) for shot in CLUSTER_SHOTS]
     for page, shot in zip(pages, CLUSTER_SHOTS, strict=True):
         await go(page, shot)
+        await make_room(page)
     async with lively(cluster):
         for page in pages:
             await expect(page.locator(".sparkline .line").first).to_have_attribute(
