@@ -14,4 +14,5 @@ RELEASED: dict[int, str] = {
     11: "ba4d118d6b02f6f0",
     12: "d69cef02d27c5e87",
     13: "3daa60e8a85711a9",
+    14: "26872e3f2f64688e",
 }
